@@ -27,6 +27,7 @@ const entries = [
   'session',
   'files/react',
   'files',
+  'rendered',
   'order',
   'agree',
   'actions',

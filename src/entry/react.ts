@@ -21,6 +21,7 @@ export {
   useStopped,
   useSyncState
 } from '../bindings/react/live-hooks.ts'
+export { useEdits } from '../bindings/react/use-rendered.ts'
 export { PeerProvider } from '../bindings/react/use-peer.ts'
 
 /** It is imported only when a peer starts, so that the hooks load no network code on a server. */

@@ -35,6 +35,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'installing/workerd.ts',
     shows: "a client works inside Cloudflare's workerd"
   },
+  sveltekit: {
+    script: 'sveltekit/run.ts',
+    shows: 'SvelteKit renders rows on its server, and the page goes on from them',
+    needsBuild: true
+  },
   fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
   crash: {
     script: 'crash/run.ts',

@@ -23,6 +23,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   Pages: [
     ['React', 'docs/guides/react.md'],
     ['Svelte and Vue', 'docs/guides/svelte-and-vue.md'],
+    ['Rendering on a server', 'docs/guides/server-rendering.md'],
     ['Queries', 'docs/guides/queries.md'],
     ['Presence', 'docs/guides/presence.md'],
     ['Is my edit saved?', 'docs/guides/saving.md'],
@@ -62,6 +63,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['dynamesh', 'docs/reference/calls/dynamesh.md'],
     ['dynamesh/react', 'docs/reference/calls/react.md'],
     ['dynamesh/session', 'docs/reference/calls/session.md'],
+    ['dynamesh/rendered', 'docs/reference/calls/rendered.md'],
     ['dynamesh/actions', 'docs/reference/calls/actions.md'],
     ['dynamesh/files', 'docs/reference/calls/files.md'],
     ['dynamesh/yjs', 'docs/reference/calls/yjs.md'],

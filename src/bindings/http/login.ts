@@ -22,7 +22,7 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
   try {
     // `user && { user, grants }` gives whatever the app has for nobody: false, '' or 0 too.
     const given = await ask()
-    login = given ? checked(given) : undefined
+    login = given ? checkedLogin(given) : undefined
   } catch (cause) {
     // Whatever its code, this is no mistake of the client, and no message for it.
     throw new StoreError(
@@ -54,7 +54,8 @@ export function mustGrantList({ grants }: Login, list: Uint8Array): void {
     throw new StoreError('ERR_FORBIDDEN', `This login has no grant to read ${namedList(list)}.`)
 }
 
-function checked(given: unknown): Login {
+/** @throws `ERR_OPTIONS` */
+export function checkedLogin(given: unknown): Login {
   const reader = new OptionReader('the result of login', given, ['user', 'grants', 'limits'])
   const [user, grants] = [reader.get('user'), reader.get('grants')]
   if (typeof user !== 'string' || user === '')

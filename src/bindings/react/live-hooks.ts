@@ -2,6 +2,13 @@
 import { use, useEffect, useMemo, useState } from 'react'
 import type { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import { firstValue, fitting } from '../../store/api/first-value.ts'
+import type {
+  InitialOption,
+  Rendered,
+  RenderedEntries,
+  RenderedEntry
+} from '../../store/api/rendered.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
 import type { RefusedWrites, SyncState } from '../../store/api/sync.ts'
@@ -11,6 +18,7 @@ import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions, ActionsState } from '../actions/types.ts'
 import { useLive } from './use-live.ts'
+import { useEarlyRows } from './use-rendered.ts'
 
 export interface ReadOptions {
   /**
@@ -28,34 +36,42 @@ export interface Synced {
 /**
  * All entries in order, kept up to date. The collection may be made anew in each render: it is
  * known by its peer, name and group. An entry that has not changed stays the same object. With a
- * larger `limit`, what is shown stays while the rest is loaded.
+ * larger `limit`, what is shown stays while the rest is loaded. With `initial`, it shows rows that a
+ * server has rendered, also without a collection.
  *
  * @example const { entries, isKnown, sync } = useEntries(items?.in('groceries'))
  */
 export function useEntries<Value>(
   collection: CollectionReads<Value> | undefined,
-  { suspend, limit, ...range }: ReadOptions & Omit<WatchRangeOptions, 'signal'> = {}
+  {
+    suspend,
+    limit,
+    initial,
+    ...range
+  }: ReadOptions & InitialOption<RenderedEntries<Value>> & Omit<WatchRangeOptions, 'signal'> = {}
 ): LiveEntries<Value> & Synced {
-  const open = (each: CollectionReads<Value>): Live<LiveEntries<Value>> =>
-    each.live({ ...range, limit })
-  const state = useRead(collection, { part: range, limit, suspend }, open, unknownEntries)
+  const open = (
+    each: CollectionReads<Value>,
+    rendered?: Rendered<Value>
+  ): Live<LiveEntries<Value>> => each.live({ ...range, limit, initial: rendered as typeof initial })
+  const state = useRead(collection, { part: range, limit, suspend, initial }, open, unknownEntries)
   return { ...state, sync: useSyncState(collection) }
 }
 
 /**
- * One entry, kept up to date.
+ * One entry, kept up to date. It takes `initial` like `useEntries`.
  *
  * @example const { value, isKnown, sync } = useEntry(items, 'milk')
  */
 export function useEntry<Value>(
   collection: CollectionReads<Value> | undefined,
   id: string,
-  { suspend }: ReadOptions = {}
+  { suspend, initial }: ReadOptions & InitialOption<RenderedEntry<Value>> = {}
 ): LiveEntry<Value> & Synced {
   const state = useRead<Value, LiveEntry<Value>>(
     collection,
-    { part: id, suspend },
-    each => each.liveEntry(id),
+    { part: id, suspend, initial },
+    (each, rendered) => each.liveEntry(id, { initial: rendered as typeof initial }),
     unknownEntry
   )
   return { ...state, sync: useSyncState(collection, id) }
@@ -167,38 +183,51 @@ interface Opened<Value, State> {
   readonly done?: Promise<void>
 }
 
+interface Asked<Value> extends ReadOptions, InitialOption<Rendered<Value>> {
+  readonly part: string | WatchRangeOptions
+  readonly limit?: number | undefined
+}
+
+/** What a component has drawn of one range or entry, and from what. */
+interface Drawn<Value, State> {
+  readonly rendered: Rendered<Value> | undefined
+  collection?: CollectionReads<Value> | undefined
+  state?: State
+}
+
 function useRead<Value, State extends Read>(
   collection: CollectionReads<Value> | undefined,
-  {
-    part,
-    limit,
-    suspend = false
-  }: ReadOptions & { readonly part: unknown; readonly limit?: number | undefined },
-  open: (collection: CollectionReads<Value>) => Live<State>,
+  { part, limit, initial, suspend = false }: Asked<Value>,
+  open: (collection: CollectionReads<Value>, rendered?: Rendered<Value>) => Live<State>,
   unknown: State
 ): State {
   const name = JSON.stringify([collection?.list, part])
   // This outlasts a change of the limit. A collection remembers what it has decoded, so the first
   // one stays in use.
   const drawn = useMemo(
-    (): { collection?: CollectionReads<Value> | undefined; state?: State } => ({}),
-    [collection?.peer, name]
+    (): Drawn<Value, State> => ({ rendered: fitting(initial, collection, part) }),
+    [collection?.peer ?? initial, name]
   )
+  const { rendered } = drawn
   const opened = useMemo((): Opened<Value, State> | undefined => {
     const used = drawn.collection ?? collection
     if (used === undefined) return undefined
-    return suspend && drawn.state === undefined
+    return suspend && drawn.state === undefined && rendered === undefined
       ? firstRead(used, `${name}${limit}`, open)
-      : { collection: used, live: open(used) }
+      : { collection: used, live: open(used, rendered) }
   }, [drawn, limit, suspend])
   if (opened?.done !== undefined) use(opened.done)
   const state = useLive(opened?.live, unknown)
+  // A live value knows nothing until React has subscribed to it, which is after this render. Its
+  // rendered rows lack the edits that were made before the peer was there.
+  const isFirst = rendered !== undefined && Object.is(state, firstValue(rendered))
+  const read = isRead(state) && !isFirst ? state : drawn.state
+  const early = useEarlyRows(fitting(initial, collection, part), read !== undefined)
   useEffect(() => {
     drawn.collection = opened?.collection
-    if (isRead(state)) drawn.state = state
+    if (read !== undefined) drawn.state = read
   })
-  // A live value knows nothing until React has subscribed to it, which is after this render.
-  return isRead(state) ? state : (drawn.state ?? state)
+  return read ?? (early as State | undefined) ?? state
 }
 
 function isRead({ isKnown, error }: Read): boolean {

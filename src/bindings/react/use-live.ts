@@ -2,7 +2,7 @@
 import { useSyncExternalStore } from 'react'
 import type { Live } from '../../support/live.ts'
 
-const neverChanges = () => (): void => undefined
+export const neverChanges = (): (() => void) => (): void => undefined
 
 export function useLive<Value>(live: Live<Value> | undefined, absent: Value): Value {
   return useSyncExternalStore(

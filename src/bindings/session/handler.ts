@@ -12,6 +12,7 @@ import { loggedIn } from '../http/login.ts'
 import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
 import { mustBeOwnSite } from '../http/origins.ts'
 import { answering, preflight } from '../http/small-handler.ts'
+import { isSigningOut } from './signing-out-cookie.ts'
 import { TicketedDevices } from './ticketed-devices.ts'
 import { userHeader } from './user-header.ts'
 
@@ -35,7 +36,10 @@ export interface SessionHandlerOptions<Extra = void> extends Pick<
 
 /** Answers a request, and never rejects. */
 export type SessionHandler<Extra = void> = HttpHandler<Extra> & {
-  /** For the option `login` of `filesHandler`. It refuses a page that shows another user. */
+  /**
+   * Says who is logged in, for `renderedEntries` and for the option `login` of `filesHandler`. It
+   * refuses a page that shows another user, and a user who has signed out offline.
+   */
   readonly login: (request: Request, extra: Extra) => Promise<HttpLogin | undefined>
   /**
    * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
@@ -120,7 +124,11 @@ export function sessionHandlerOn<Extra>(
   }
 
   return Object.assign(answering(answer, settings, { 'cache-control': 'no-store' }), {
-    login,
+    login: async (request: Request, extra: Extra): Promise<HttpLogin | undefined> => {
+      const who = await login(request, extra)
+      const isGone = typeof who?.user === 'string' && isSigningOut(request, peer.cluster, who.user)
+      return isGone ? undefined : who
+    },
     renew: async (user: string): Promise<void> => {
       // This refuses what cannot be a user.
       senderOf(user, peer.peerId)

@@ -4,6 +4,7 @@
  */
 import { live, type Live } from '../../support/live.ts'
 import { fieldsOf, type Account } from './app-server.ts'
+import { noteSigningOut } from './signing-out-cookie.ts'
 
 export type Remembered =
   | ({ readonly login: 'active' } & Account)
@@ -19,10 +20,12 @@ const unstored = new Map<string, Remembered | undefined>()
 export class LoginMemory {
   /** Tells of changes by this object, and by other tabs. */
   readonly changes: Live<unknown>
+  readonly #cluster: string
   readonly #key: string
   #tell: ((change: unknown) => void) | undefined
 
   constructor(cluster: string) {
+    this.#cluster = cluster
     this.#key = `dynamesh-session:${cluster}`
     this.changes = live<unknown>(undefined, (set, signal) => {
       this.#tell = set
@@ -51,6 +54,7 @@ export class LoginMemory {
 
   write(remembered: Remembered): void {
     unstored.set(this.#key, this.#store(remembered) ? undefined : remembered)
+    noteSigningOut(this.#cluster, remembered.login === 'signing out' ? remembered.user : undefined)
     this.#tell?.(remembered)
   }
 

@@ -1,6 +1,7 @@
 /** Opens the peer, the actions and the files of whoever is logged in, and signs that user out. */
 import { StoreError } from '../../core/errors.ts'
 import type { ForgetResult } from '../../store/api/device.ts'
+import { usersOfPeers } from '../../store/api/first-value.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
@@ -11,6 +12,8 @@ import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
 import type { Files, FilesOptions } from '../files/types.ts'
 import { following } from '../parts/work.ts'
+import { noteLogin } from '../rendered/page-logins.ts'
+import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
 import { problemsOfDevice, stateOfDevice } from './all-work.ts'
 import { Login } from './login.ts'
 import type { LoginState, Session, SessionOptions, SessionProblem } from './types.ts'
@@ -34,6 +37,7 @@ export async function openSessionOn(
   mustBeValid(options)
   const login = new Login(options)
   const account = await login.account()
+  noteLogin(options.cluster, account?.user)
   if (account === undefined) return undefined
   const { cluster, join = '/mesh', files: filesOptions = '/files' } = options
   const { user, authority } = account
@@ -54,6 +58,8 @@ export async function openSessionOn(
       peer,
       headers: () => login.server.headers(user)
     })
+    usersOfPeers.set(peer, user)
+    makeWaitingEdits(peer)
     return new UserSession(login, user, peer, files)
   } catch (error) {
     await peer.stop()
@@ -174,6 +180,7 @@ class UserSession implements Session {
       // The peer tries again by itself if this fails.
       if (login === 'active' && before === 'ended') this.peer.renewTicket().catch(() => undefined)
       before = login
+      noteLogin(this.peer.cluster, login === 'active' ? this.user : undefined)
     })
   }
 

@@ -22,6 +22,7 @@ import type {
   DeleteResult
 } from './requests.ts'
 import type { SyncState } from './sync.ts'
+import type { InitialOption, RenderedEntries, RenderedEntry } from './rendered.ts'
 
 /** Turns application values into bytes and back. See `json()`. */
 export interface Codec<Value> {
@@ -175,18 +176,21 @@ export interface CollectionReads<Value> {
   /**
    * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows
    * this tab's edits within their calls. A live value with a larger `limit` takes over what another
-   * one shows, and loads only the rest.
+   * one shows, and loads only the rest. With `initial`, it begins with rows that a server has
+   * rendered.
    *
    * @example items.live().subscribe(({ entries }) => render(entries))
    */
-  live(options?: Omit<WatchRangeOptions, 'signal'>): Live<LiveEntries<Value>>
+  live(
+    options?: Omit<WatchRangeOptions, 'signal'> & InitialOption<RenderedEntries<Value>>
+  ): Live<LiveEntries<Value>>
   /**
    * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It
    * shows this tab's edits within their calls.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */
-  liveEntry(id: string): Live<LiveEntry<Value>>
+  liveEntry(id: string, options?: InitialOption<RenderedEntry<Value>>): Live<LiveEntry<Value>>
   /**
    * Returns a live value that says whether the writes of one entry, or of all, are on a server.
    *
@@ -206,6 +210,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
    * none.
    */
   readonly type?: DataType<Value>
+  /** Only there if the data type or the codec is `encrypted`. */
+  readonly isEncrypted?: true
   /**
    * See {@link DataTypeCollection.in}.
    *

@@ -29,7 +29,7 @@ import { keyBytes } from '../../support/key-input.ts'
 import { noContext } from '../mirror/edits.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
 import type { Projected, RowDecoder, Decoded } from '../mirror/projection.ts'
-import { keySubject, rangeSubject } from '../mirror/subjects.ts'
+import { keySubject, rangeSubject, type Subject } from '../mirror/subjects.ts'
 import { kindOf, textOf, utf8Bytes } from '../../support/text.ts'
 import type { ViewItem } from '../mirror/view-item.ts'
 import type { Formats } from './formats.ts'
@@ -38,6 +38,9 @@ import { isSameData } from '../../support/same-data.ts'
 import { unknownEntries, unknownEntry } from '../api/unknown.ts'
 import type { CollectionChanges, ListChanges } from '../api/changes.ts'
 import { mapped } from '../runtime/iterators.ts'
+import { firstValue, fitting } from '../api/first-value.ts'
+import type { Rendered } from '../api/rendered.ts'
+import { isShownAlone } from '../mirror/rendered-subject.ts'
 
 /**
  * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,
@@ -88,7 +91,8 @@ export interface ReadParts {
 export function collectionReads<Value>(
   { peer, mirrors, mustRun }: ReadParts,
   list: string,
-  formats: Formats<Value>
+  formats: Formats<Value>,
+  isDataType = false
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
   const itemOf = (
     id: string,
@@ -151,6 +155,17 @@ export function collectionReads<Value>(
       isWhole
     }
   }
+  /** How a live value begins: with rendered rows, if they fit and nothing newer has been shown. */
+  const beginning = <State>(
+    initial: Rendered<Value> | null | undefined,
+    part: string | WatchRangeOptions
+  ): { first: State | undefined; subjectOf: (plain: Subject) => Subject } => {
+    const rendered = fitting(initial, { peer, list }, part)
+    return {
+      first: rendered && isShownAlone(rendered) ? (firstValue(rendered) as State) : undefined,
+      subjectOf: plain => (rendered ? mirrors.withRendered(plain, rendered, isDataType) : plain)
+    }
+  }
   return {
     peer,
     list,
@@ -168,30 +183,47 @@ export function collectionReads<Value>(
         ? watchAll(id)
         : watchOne(id, options)) as CollectionReads<Value>['watch'],
     changes: options => collectionChanges(peer.changes(list, options), formats),
-    live: options =>
-      following<LiveEntries<Value>, Entry<Value>, Unreadable>(peer.stopped(), unknownEntries, {
-        follow: (signal, follower) => {
-          const { range } = checkRangeWatch('live', list, options, Infinity)
-          mirrors.follow(
-            rangeSubject(range),
-            { limit: range.limit, decode: entryOf },
-            signal,
-            follower
-          )
-        },
-        stateOf: projected => ({ ...entriesOf(projected), error: undefined })
-      }),
-    liveEntry: id =>
-      following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(peer.stopped(), unknownEntry, {
-        follow: (signal, follower) =>
-          mirrors.follow(
-            keySubject(keyBytes(entryKey(list, id))),
-            { limit: 1, decode: (item, before) => ({ row: continued(before, itemOf(id, item)) }) },
-            signal,
-            follower
-          ),
-        stateOf: ({ rows: [only], from }) => ({ ...unknownEntry, ...only, from })
-      }),
+    live: options => {
+      const { first, subjectOf } = beginning<LiveEntries<Value>>(options?.initial, options ?? {})
+      return following<LiveEntries<Value>, Entry<Value>, Unreadable>(
+        peer.stopped(),
+        unknownEntries,
+        {
+          first,
+          follow: (signal, follower) => {
+            const { range } = checkRangeWatch('live', list, options, Infinity, ['initial'])
+            mirrors.follow(
+              subjectOf(rangeSubject(range)),
+              { limit: range.limit, decode: entryOf },
+              signal,
+              follower
+            )
+          },
+          stateOf: projected => ({ ...entriesOf(projected), error: undefined })
+        }
+      )
+    },
+    liveEntry: (id, options) => {
+      const { first, subjectOf } = beginning<LiveEntry<Value>>(options?.initial, id)
+      return following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(
+        peer.stopped(),
+        unknownEntry,
+        {
+          first,
+          follow: (signal, follower) =>
+            mirrors.follow(
+              subjectOf(keySubject(keyBytes(entryKey(list, id)))),
+              {
+                limit: 1,
+                decode: (item, before) => ({ row: continued(before, itemOf(id, item)) })
+              },
+              signal,
+              follower
+            ),
+          stateOf: ({ rows: [only], from }) => ({ ...unknownEntry, ...only, from })
+        }
+      )
+    },
     sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
   }
 }

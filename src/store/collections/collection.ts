@@ -110,7 +110,8 @@ export class Collections {
     const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
     const formats = this.#formats(list, given.of, format)
     return {
-      ...collectionReads(this.#parts, list, formats),
+      ...collectionReads(this.#parts, list, formats, true),
+      ...(isEncrypted(given.of) && { isEncrypted: true }),
       type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
@@ -143,6 +144,7 @@ export class Collections {
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
       ...collectionReads(this.#parts, list, formats),
+      ...(isEncrypted(given.codec) && { isEncrypted: true }),
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, context, value, options) => {

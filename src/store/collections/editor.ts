@@ -30,6 +30,7 @@ import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
 import type { Clearings } from './clearing.ts'
 import { isAtOwners, type Format } from './formats.ts'
+import { renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
 type Key = string | readonly [list: string, id: string]
@@ -184,13 +185,14 @@ export class Editor {
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
       : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+    const rendered = renderedAmong(made?.base ?? [])
     const call = (): Promise<PutResult> =>
       this.#link.call(
         'update',
         { signal: request.signal, back },
         edit.key,
         patience,
-        request,
+        rendered.length === 0 ? request : { ...request, rendered },
         asShown
       )
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
@@ -217,9 +219,10 @@ export class Editor {
     const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
+    const rendered = renderedAmong(shown?.siblings ?? [])
     return this.showing(key, { staying: () => [] }, options, () =>
       this.#clearings.inTurn(edit.key, () =>
-        this.#link.call('delete', request, edit.key, undefined, { ...request, isMade })
+        this.#link.call('delete', request, edit.key, undefined, { ...request, isMade, rendered })
       )
     )
   }

@@ -7,6 +7,8 @@ import { live, type Live } from '../../support/live.ts'
 import { isForgotten, untilStopped, type Stopped } from '../runtime/stop-reason.ts'
 
 interface Followed<State, Row, Fault> {
+  /** What a server has rendered, if anything. */
+  readonly first: State | undefined
   /** Throws for bad arguments. */
   follow(signal: AbortSignal, follower: LiveListener<Row, Fault>): void
   stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
@@ -23,7 +25,7 @@ export function following<State extends Known, Row, Fault>(
     error.code === 'ERR_FORBIDDEN' || isForgotten(error)
       ? { ...unknown, error }
       : { ...shown, from: 'kept', error }
-  const value: Live<State> = live(unknown, (set, signal) => {
+  const value: Live<State> = live(followed.first ?? unknown, (set, signal) => {
     let shown: Projected<Row, Fault> | undefined
     const show = (projected: Projected<Row, Fault>): void => {
       const { isKnown, isUnavailable, rows } = projected

@@ -204,9 +204,14 @@ export function checkRangeWatch(
   call: string,
   list: unknown,
   options: unknown,
-  limitDefault?: number
+  limitDefault?: number,
+  otherOptions: readonly string[] = []
 ): { readonly range: CheckedRange; readonly signal: AbortSignal | undefined } {
-  const reader = new OptionReader(`${call} options`, options, ['signal', ...rangeOptions])
+  const reader = new OptionReader(`${call} options`, options, [
+    'signal',
+    ...rangeOptions,
+    ...otherOptions
+  ])
   const signal = reader.signal('signal')
   const limit =
     reader.get('limit') === Infinity

@@ -32,6 +32,7 @@ import { pastedAddresses } from './pasted-addresses.ts'
 import { meantSecret, secretWarning, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import { shownAddress } from '../../core/text/shown-address.ts'
+import type { SupersededWrite } from '../../core/versions/record.ts'
 
 /** {@link PeerOptions} with every default filled in. */
 export interface CheckedPeerOptions {
@@ -299,6 +300,8 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
   readonly isMade?: boolean
+  /** Writes that the calling tab has from its HTML, and has made the edit to. */
+  readonly rendered?: readonly SupersededWrite[]
   /** Set for a write that a tab has called. */
   readonly call?: TabCall | undefined
   readonly signal: AbortSignal | undefined

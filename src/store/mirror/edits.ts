@@ -104,7 +104,10 @@ export class PendingEdits {
       const isAbsent = isLoaded && state?.isWhole === true
       const isKnown =
         edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      const isEditable = isLoaded && state?.isEditable === true
+      const isEditable =
+        isLoaded &&
+        state !== undefined &&
+        (state.isEditable || subject.first?.isEditable(name) === true)
       return [
         {
           siblings: siblings ?? [],

@@ -92,6 +92,11 @@ export class Mirror {
     this.readers.add(reader)
     if (this.#limit > 0) return this.#resize(Math.max(this.#limit, reader.limit))
     this.#limit = reader.limit
+    const { first } = this.subject
+    if (first?.isAlone === true) {
+      for (const item of first.items) this.#put(item)
+      this.state = first.state
+    }
     this.#follow().then(
       () => this.#end(undefined),
       (error: unknown) => this.#end(error)

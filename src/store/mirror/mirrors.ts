@@ -11,6 +11,8 @@ import { PendingEdits } from './edits.ts'
 import { Mirror } from './mirror.ts'
 import { Projection, type Projected, type ProjectionEvents, type RowDecoder } from './projection.ts'
 import { isSameSubject, nameIn, type Subject } from './subjects.ts'
+import type { Rendered } from '../api/rendered.ts'
+import { renderedSubject } from './rendered-subject.ts'
 
 /**
  * How often a live value asks again after an error. A lost storage reopens, and the next ticket may
@@ -28,9 +30,18 @@ export class Mirrors {
   readonly #link: Link
   /** By the prefix of their subjects. */
   readonly #mirrors = new Map<string, readonly Mirror[]>()
+  readonly #rendered = new WeakMap<Rendered, Subject>()
 
   constructor(link: Link) {
     this.#link = link
+  }
+
+  /** All live values that begin with these rows share one subject, and so one mirror. */
+  withRendered(plain: Subject, rendered: Rendered, isDataType: boolean): Subject {
+    const subject =
+      this.#rendered.get(rendered) ?? renderedSubject(this.#link, plain, rendered, isDataType)
+    this.#rendered.set(rendered, subject)
+    return subject
   }
 
   /**

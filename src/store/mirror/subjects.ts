@@ -6,9 +6,20 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Link } from '../service/link.ts'
-import { received, type ReceivedPatch } from './view-item.ts'
+import { received, type ReceivedItem, type ReceivedPatch } from './view-item.ts'
 import { backwards, forwards, type Order } from '../runtime/sorted-rows.ts'
 import { mapped } from '../runtime/iterators.ts'
+import type { RangeState } from '../watch/patches.ts'
+
+/** Rows that a mirror has before the running peer has sent any (`rendered-subject.ts`). */
+export interface FirstRows {
+  /** False once they were merged with the device's copy. No mirror begins with them after that. */
+  readonly isAlone: boolean
+  readonly items: readonly ReceivedItem[]
+  readonly state: RangeState
+  /** True if an edit may be made to what is shown of an item, though that is not current. */
+  isEditable(name: string): boolean
+}
 
 export interface Subject {
   /** What the keys of its items begin with, as a name. */
@@ -17,6 +28,7 @@ export interface Subject {
   readonly from: string
   readonly to: string
   readonly order: Order
+  readonly first?: FirstRows
   /** Starts the stream `id` at the running peer. */
   patches(link: Link, id: string, limit: number, signal: AbortSignal): AsyncIterable<ReceivedPatch>
 }
@@ -72,5 +84,11 @@ export function nameIn({ prefix, from, to }: Subject, key: string): string | und
 }
 
 export function isSameSubject(a: Subject, b: Subject): boolean {
-  return a.prefix === b.prefix && a.from === b.from && a.to === b.to && a.order === b.order
+  return (
+    a.prefix === b.prefix &&
+    a.from === b.from &&
+    a.to === b.to &&
+    a.order === b.order &&
+    a.first === b.first
+  )
 }

@@ -24,7 +24,14 @@ import { withRetryId } from './retries.ts'
 import { Turns, type Turn, type WaitLimits } from './turns.ts'
 import type { Run } from '../engine/run.ts'
 import type { LocalView } from '../local/local-view.ts'
-import { deleteResult, rangeChange, readResult, seenForPut, writeResult } from './sealed-results.ts'
+import {
+  deleteResult,
+  rangeChange,
+  readResult,
+  seenForPut,
+  seenRendered,
+  writeResult
+} from './sealed-results.ts'
 import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
 import { Writes } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
@@ -142,7 +149,7 @@ export class Requests {
     request: CheckedRequestOptions
   ): Promise<DeleteResult> {
     return this.#editing(key, request, false, () => {
-      const seen = openContext(this.#run.seal, key, context)
+      const seen = seenRendered(request.rendered) ?? openContext(this.#run.seal, key, context)
       const remove = (turn?: Turn): Promise<DeleteResult> =>
         this.#writes.delete(
           key,

@@ -23,12 +23,19 @@ import {
   withLargeTexts,
   type Shown
 } from './read-results.ts'
+import { emptyContext, withDots } from '../../core/versions/causal-context.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
 /** What a caller has seen who was shown this record just now. */
 export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
   return seenByWriter(shown, serversMs(run), earlier)
+}
+
+/** What a caller has seen who has these writes from its HTML; `undefined` if there are none. */
+export function seenRendered(writes: Seen['writes'] = []): Seen | undefined {
+  const dots = writes.map(({ dot }) => dot)
+  return writes.length === 0 ? undefined : { context: withDots(emptyContext, dots), writes }
 }
 
 /** What a put with this context and this expiry passes on. */

@@ -35,6 +35,7 @@ import {
   resultOf,
   seenForPut,
   seenIn,
+  seenRendered,
   writeResult
 } from './sealed-results.ts'
 import type { Turn } from './turns.ts'
@@ -237,10 +238,10 @@ export class Updates {
   #plan(
     { record }: Reading,
     siblings: readonly SiblingInfo[],
-    { requestId, expiresAtMs }: CheckedRequestOptions
+    { requestId, expiresAtMs, rendered }: CheckedRequestOptions
   ): WritePlan {
     return {
-      seen: seenIn(this.#run, record),
+      seen: seenIn(this.#run, record, seenRendered(rendered)),
       requestId: requestId ?? this.#writes.nextRequest(),
       expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings)
     }

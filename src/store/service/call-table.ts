@@ -53,6 +53,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   watchList: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
   resizeWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   markWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
+  localRecords: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   changes: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
   keepOffline: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   offline: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },

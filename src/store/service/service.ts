@@ -41,6 +41,7 @@ import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
+import { emptyRecord } from '../../core/versions/record.ts'
 
 /** Whoever makes a call. */
 export interface Caller {
@@ -118,6 +119,14 @@ export function serviceOf(peer: Lifecycle) {
     },
     resizeWatch: (_caller: Caller, id: string, limit: number) => watches.resize(id, limit),
     markWatch: (_caller: Caller, id: string, mark: number) => watches.mark(id, mark),
+    /** What this device has of keys, deletes included. It asks no owner. */
+    localRecords: (_caller: Caller, keys: readonly Uint8Array[]) =>
+      Promise.all(
+        keys.map(async key => {
+          running().tickets?.mustGrant('read', key)
+          return (await peer.view.find(key))?.record ?? emptyRecord
+        })
+      ),
     changes: ({ signal }: Caller, asked: CheckedChanges) => {
       peer.mustRun()
       return listChanges(peer, asked, signal)

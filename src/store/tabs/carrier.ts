@@ -182,6 +182,9 @@ function reads(tab: Tab): Careful {
       if (stream !== undefined) stream.mark = mark
       tab.unawaited(tab.calls.run('markWatch', [id, mark]))
     },
+    localRecords: async ({ signal }, keys) =>
+      (await tab.readEarly(rows => rows.records(keys))) ??
+      tab.calls.run('localRecords', [keys], { signal }),
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
     offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
     // Each leader asks the tab for all that it needs.

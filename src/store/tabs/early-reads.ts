@@ -87,6 +87,15 @@ export class EarlyReads {
     }
   }
 
+  /** A key that is not known has an empty record. */
+  async records(keys: readonly Uint8Array[]): Promise<WholeRecord[] | undefined> {
+    if (!keys.every(key => grantsKey(this.run.grants, 'read', key))) return undefined
+    const view = await this.#view(() => undefined)
+    return Promise.all(
+      keys.map(async key => view.shown(key, (await view.confirmed(key))?.record ?? emptyRecord))
+    )
+  }
+
   /** What a watch of the key shows first. */
   async keyPatches(key: Uint8Array): Promise<Iterable<KeyPatch> | undefined> {
     const found = await this.get(key)

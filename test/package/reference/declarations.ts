@@ -20,6 +20,7 @@ export const entries = [
   'entry/session',
   'entry/session-react',
   'entry/session-server',
+  'entry/rendered',
   'entry/agree',
   'entry/actions',
   'entry/derive',

@@ -42,6 +42,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   yjs: () => functionSections('entry/yjs', 'entry/yjs-react'),
   files: () => functionSections('entry/files', 'entry/files-react', 'entry/files-server'),
   session: () => functionSections('entry/session', 'entry/session-react', 'entry/session-server'),
+  rendered: () => functionSections('entry/rendered'),
   agree: () => functionSections('entry/agree'),
   actions: () => functionSections('entry/actions'),
   derive: () => functionSections('entry/derive'),

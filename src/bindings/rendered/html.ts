@@ -1,0 +1,31 @@
+/** Carries rendered rows in a page's HTML, where no framework does that. */
+
+const id = 'dynamesh-rendered'
+
+/**
+ * Returns an HTML element with any JSON, such as the results of `renderedEntries`. No text in it can
+ * end the element, or act as a pattern of `replace`. It does not run, so a content security policy
+ * need not allow it.
+ *
+ * @example const html = renderedScript({ title: '</script>' })
+ */
+export function renderedScript(data: unknown): string {
+  // With ASCII alone, it does not depend on the page's encoding either.
+  const text = JSON.stringify(data ?? null).replaceAll(
+    /[<>&$\u007f-\uffff]/g,
+    unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  )
+  return `<script type="application/json" id="${id}">${text}</script>`
+}
+
+/**
+ * Returns what `renderedScript` has put into this page, or `undefined`. It removes the element, so
+ * that the document has no rows after a sign-out. Call it once.
+ *
+ * @example const data = takeRendered()
+ */
+export function takeRendered(): unknown {
+  const script = document.querySelector(`script#${id}`)
+  script?.remove()
+  return (JSON.parse(script?.textContent ?? 'null') as unknown) ?? undefined
+}

@@ -1,0 +1,18 @@
+/** Who is logged in, as far as the sessions of this page have found out. */
+import type { RenderedRows } from '../../store/api/rendered.ts'
+import { cell, type Cell } from '../../support/live.ts'
+
+/** By cluster. `undefined` stands for nobody. A server opens no session, so it has none of these. */
+export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__PURE__ */ cell<
+  ReadonlyMap<string, string | undefined>
+>(new Map())
+
+export function noteLogin(cluster: string, user: string | undefined): void {
+  pageLogins.set(new Map(pageLogins.snapshot()).set(cluster, user))
+}
+
+/** True once it is known that the user of these rows is not logged in. */
+export function isUserGone({ cluster, user }: RenderedRows): boolean {
+  const logins = pageLogins.snapshot()
+  return logins.has(cluster) && logins.get(cluster) !== user
+}

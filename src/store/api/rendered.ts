@@ -1,0 +1,46 @@
+/** Rows that a back end has read for a page. They are plain JSON. */
+
+/** One sibling of an entry. Here and below, bytes are a text with one character for each. */
+export type RenderedWrite = readonly [
+  dot: string,
+  requestId: string,
+  hybridTime: number,
+  expiresAt: number | null,
+  value: string | null
+]
+
+/** What the results of `renderedEntries` and `renderedEntry` share. Its members are internal. */
+export interface RenderedRows<Value = unknown> {
+  readonly cluster: string
+  readonly user: string
+  readonly list: string
+  /** When the read began, in milliseconds since 1970. */
+  readonly readAt: number
+  readonly entries: readonly { readonly id: string; readonly value: Value }[]
+  /** By these, a device tells whether its own copy is newer, and merges its unsent edits. */
+  readonly writes: readonly (readonly [id: string, siblings: readonly RenderedWrite[]])[]
+}
+
+/** The result of `renderedEntries`: the first entries of a list, as plain JSON. */
+export interface RenderedEntries<Value> extends RenderedRows<Value> {
+  readonly from: string | null
+  readonly to: string | null
+  readonly reverse: boolean
+  readonly next: string | null
+}
+
+/** The result of `renderedEntry`: one entry, as plain JSON. */
+export interface RenderedEntry<Value> extends RenderedRows<Value> {
+  readonly id: string
+}
+
+export type Rendered<Value = unknown> = RenderedEntries<Value> | RenderedEntry<Value>
+
+export interface InitialOption<Rows> {
+  /**
+   * What the server has rendered. It is shown at once, and is ignored if it is of another list,
+   * range or entry, or of another user than the session's.
+   * @default none
+   */
+  readonly initial?: Rows | null | undefined
+}

@@ -1,0 +1,295 @@
+/** Rows that a server has rendered, beside a device's own copy. Each story lists every screen. */
+import { describe, expect, test, vi } from 'vitest'
+import { counter, encrypted, json, record, text } from '../../../src/entry/public.ts'
+import {
+  liveRendered,
+  renderedEntries,
+  renderedEntry,
+  renderedScript,
+  type RenderedEntriesOptions
+} from '../../../src/entry/rendered.ts'
+import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
+import type { LiveEntries } from '../../../src/store/api/collections.ts'
+import { usersOfPeers } from '../../../src/store/api/first-value.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import type { Live } from '../../../src/support/live.ts'
+import { ada } from '../../setup/cast.ts'
+import { long } from '../../setup/sample.ts'
+import { guardedCluster, own } from '../scenarios/authority.ts'
+import { adding, cartsOf, twoTabs } from '../scenarios/two-tabs.ts'
+
+interface Task {
+  readonly title: string
+  readonly votes: number
+}
+
+const tasksOf = (peer: Peer) =>
+  peer.collection('tasks', { of: record({ title: text(), votes: counter() }) })
+type Tasks = ReturnType<typeof tasksOf>
+
+const login = { user: 'ann', grants: [{ prefix: 'tasks', read: true }] }
+const task = (title: string): Task => ({ title, votes: 0 })
+const vote = (old: Task | undefined) => old && { ...old, votes: old.votes + 1 }
+const rename = (title: string) => (old: Task | undefined) => old && { ...old, title }
+const lineOf = (value: Task | undefined): string =>
+  value ? value.title + '+'.repeat(value.votes) : 'none'
+const textOf = ({ entries }: Pick<LiveEntries<Task>, 'entries'>): string =>
+  entries.map(({ value }) => lineOf(value)).join(' ')
+
+function screensOf<State>(live: Live<State>, draw: (state: State) => string): readonly string[] {
+  const screens = [draw(live.snapshot())]
+  live.subscribe(state => void (screens.at(-1) !== draw(state) && screens.push(draw(state))))
+  return screens
+}
+
+/** A server with the tasks a, b and c, and a device that has read nothing yet. */
+async function scene(grant = 'tasks') {
+  const cluster = await guardedCluster(1)
+  const clock = new PeerClock(cluster.time, 0)
+  vi.spyOn(Date, 'now').mockImplementation(() => clock.wallMs())
+  const device = await cluster.client(own(grant))
+  const peer = await cluster.ask(device, async it => it)
+  const on =
+    (who: typeof ada) =>
+    async <Result>(call: (tasks: Tasks) => Promise<Result>): Promise<Result> => {
+      const result = await cluster.ask(who, it => call(tasksOf(it)))
+      await cluster.run(500)
+      return result
+    }
+  const [atServer, atDevice] = [on(ada), on(device)]
+  for (const id of ['a', 'b', 'c']) await atServer(tasks => tasks.put(id, task(id)))
+  return {
+    cluster,
+    peer,
+    atServer,
+    atDevice,
+    tasks: tasksOf(peer),
+    render: async (options?: RenderedEntriesOptions) => {
+      const rows = await atServer(tasks => renderedEntries(tasks, login, options))
+      return JSON.parse(JSON.stringify(rows)) as typeof rows
+    },
+    visit: async (meanwhile?: () => Promise<unknown>) => {
+      const leave = tasksOf(peer)
+        .live()
+        .subscribe(() => undefined)
+      await cluster.run(1000)
+      await meanwhile?.()
+      leave()
+      await cluster.run(1000)
+    },
+    offline: async (isOffline: boolean) => {
+      peer.cutNetwork(isOffline)
+      await cluster.run(10_000)
+    }
+  }
+}
+
+describe('a back end', () => {
+  test('reads only what the grants of the user cover', async () => {
+    const { atServer } = await scene()
+    const guest = { user: 'guest', grants: [{ prefix: 'tasks/a', read: true }] }
+    const forbidden = { code: 'ERR_FORBIDDEN' }
+    expect(textOf(await atServer(it => renderedEntry(it, 'a', guest)))).toBe('a')
+    await expect(atServer(it => renderedEntry(it, 'b', guest))).rejects.toMatchObject(forbidden)
+    await expect(atServer(it => renderedEntries(it, guest))).rejects.toMatchObject(forbidden)
+    await expect(atServer(it => renderedEntries(it, undefined as never))).rejects.toMatchObject({
+      code: 'ERR_NOT_ADMITTED'
+    })
+  })
+
+  test('refuses an encrypted collection, also an empty one', async () => {
+    const { peer } = await scene()
+    const key = [{ id: 'first', key: new Uint8Array(32).map((_, at) => at) }]
+    const ofType = peer.collection('tasks', { of: encrypted(text(), key) }).in('secret')
+    const ofCodec = peer.collection('tasks', {
+      codec: encrypted(json(), key),
+      merge: 'last-write-wins'
+    })
+    await expect(renderedEntries(ofType, login)).rejects.toThrow(/"tasks:secret" is encrypted/)
+    await expect(renderedEntry(ofCodec, 'a', login)).rejects.toMatchObject({ code: 'ERR_USAGE' })
+  })
+
+  test('does not render its own old copy', async () => {
+    const { visit, offline, atDevice } = await scene()
+    await visit()
+    await offline(true)
+    await expect(atDevice(it => renderedEntries(it, login))).rejects.toMatchObject({
+      code: 'ERR_READ_QUORUM'
+    })
+  })
+
+  test("keeps users' text as text in HTML", () => {
+    const title = "</script><!-- $& $' \u2028 \0 ü 🍵"
+    const html = 'ROWS'.replace('ROWS', renderedScript({ title }))
+    const [, inside = ''] = /^<script [^>]*>([^<]*)<\/script>$/.exec(html) ?? []
+    expect(JSON.parse(inside)).toEqual({ title })
+  })
+})
+
+describe('a live value with rendered rows', () => {
+  test('shows them at once, stores none, and goes on with the owners', async () => {
+    const { render, tasks, offline, atServer, atDevice } = await scene()
+    await offline(true)
+    const initial = await render({ limit: 2, reverse: true })
+    const screens = screensOf(tasks.live({ initial, reverse: true }), textOf)
+    await expect(atDevice(it => it.get('b'))).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+    await offline(false)
+    await atServer(it => it.delete('c'))
+    expect(screens).toEqual(['c b', 'c b a', 'b a'])
+    expect(screensOf(tasks.live({ initial, reverse: true }), textOf)).not.toContain('c b')
+  })
+
+  test('does not go back to an older copy, and shows unsent edits field by field', async () => {
+    const { render, tasks, offline, visit, atServer, atDevice, cluster } = await scene()
+    await visit()
+    await offline(true)
+    await atDevice(it =>
+      Promise.all([it.update('a', vote), it.delete('b'), it.put('e', task('e'))])
+    )
+    await atServer(it =>
+      Promise.all([it.update('a', rename('Ä')), it.delete('c'), it.put('d', task('d'))])
+    )
+    const entry = async (id: string) => {
+      const initial = await atServer(it => renderedEntry(it, id, login))
+      return screensOf(tasks.liveEntry(id, { initial }), ({ value }) => lineOf(value))
+    }
+    const entries = [await entry('a'), await entry('b'), await entry('c'), await entry('d')]
+    const all = [screensOf(tasks.live({ initial: await render() }), textOf), ...entries]
+    const expected = [['Ä b d', 'Ä+ d e'], ['Ä', 'Ä+'], ['b', 'none'], ['none'], ['d']]
+    await cluster.run(1000)
+    expect(all).toEqual(expected)
+    await offline(false)
+    expect(all).toEqual(expected)
+  })
+
+  test("gives way to the device's newer edits, deletes and entries", async () => {
+    const { render, tasks, offline, visit, atServer, cluster } = await scene()
+    const initial = await render()
+    await visit(() =>
+      atServer(it => Promise.all([it.update('a', vote), it.delete('b'), it.put('d', task('d'))]))
+    )
+    await offline(true)
+    const screens = screensOf(tasks.live({ initial }), textOf)
+    await cluster.run(1000)
+    expect(screens).toEqual(['a b c', 'a+ c d'])
+  })
+
+  test('of an old page gives way offline, also if the device never heard of a delete', async () => {
+    const { render, tasks, offline, atServer, atDevice, cluster } = await scene()
+    const initial = await render()
+    await atServer(it => it.delete('b'))
+    await cluster.run(60_000)
+    await atDevice(it => it.entries())
+    await offline(true)
+    const screens = screensOf(tasks.live({ initial }), textOf)
+    await cluster.run(1000)
+    expect(screens).toEqual(['a b c', 'a c'])
+  })
+
+  test("shows the device's entries beyond the last rendered one", async () => {
+    const { render, tasks, offline, visit, atServer, cluster } = await scene()
+    await visit()
+    await offline(true)
+    await atServer(it => it.delete('a'))
+    const screens = screensOf(tasks.live({ initial: await render({ limit: 1 }) }), textOf)
+    await cluster.run(1000)
+    expect(screens).toEqual(['b', 'b c'])
+  })
+
+  test('takes them off the screen for good when the grant has gone', async () => {
+    const { render, tasks, cluster } = await scene('other')
+    const screens = screensOf(tasks.live({ initial: await render() }), textOf)
+    await cluster.run(5000)
+    expect(screens).toEqual(['a b c', ''])
+  })
+
+  test('ignores those of another list, range or user', async () => {
+    const { render, tasks, peer } = await scene()
+    const initial = await render()
+    const lists = [tasks.in('x').live({ initial }), tasks.live({ initial, from: 'b' })]
+    usersOfPeers.set(peer, 'ben')
+    for (const list of [...lists, tasks.live({ initial })])
+      expect(list.snapshot().entries).toEqual([])
+    expect(() => tasks.live({ initial: [] as never })).toThrow(/result of renderedEntries/)
+  })
+})
+
+describe('edits before the page has a peer', () => {
+  test.each([
+    ['no copy', 'online'],
+    ['no copy', 'offline'],
+    ['an older copy', 'online'],
+    ['an older copy', 'offline']
+  ])('stay on the screen and count once, with %s and %s', async (copy, link) => {
+    const { render, peer, offline, visit, atServer, atDevice, cluster } = await scene()
+    if (copy !== 'no copy') await visit()
+    await offline(link === 'offline')
+    await atServer(it => Promise.all(['a', 'b', 'c'].map(id => it.update(id, vote))))
+    const list = liveRendered(await render(), tasksOf)
+    const change = vi.fn<typeof vote>(vote)
+    const calls = [
+      list.update('a', change),
+      list.update('a', change),
+      list.delete('b'),
+      list.update('c', change),
+      list.delete('c'),
+      list.put('d', task('d')),
+      list.update('d', change)
+    ]
+    const screens = screensOf(list, textOf)
+    await atServer(it => it.update('a', rename('A')))
+    list.follow(peer)
+    await atDevice(() => Promise.all(calls))
+    await cluster.run(5000)
+    await offline(false)
+    expect(screens).toEqual(['a+++ d+', 'A+++ d+'])
+    expect(textOf(await atServer(it => it.entries()))).toBe('A+++ d+')
+    expect(change).toHaveBeenCalledTimes(4)
+  })
+
+  test('are bounded, and all within the bound are written', long, async () => {
+    const { render, peer, atServer, atDevice } = await scene()
+    const list = liveRendered(await render(), tasksOf)
+    const calls = Array.from({ length: 500 }, () => list.update('a', vote))
+    await expect(list.delete('a')).rejects.toMatchObject({ code: 'ERR_OVERLOADED' })
+    list.follow(peer)
+    await atDevice(() => Promise.all(calls))
+    expect((await atServer(it => it.get('a'))).value?.votes).toBe(500)
+  })
+
+  test("are not made by the next user's peer", async () => {
+    const { render, peer } = await scene()
+    const list = liveRendered(await render(), tasksOf)
+    const screens = screensOf(list, textOf)
+    const deleting = list.delete('a')
+    usersOfPeers.set(peer, 'ben')
+    list.follow(peer)
+    expect(screens).toEqual(['a b c', 'b c', ''])
+    await expect(deleting).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+  })
+
+  test('supersede the rendered value from a tab that does not lead', async () => {
+    const { cluster, server, tabs } = await twoTabs()
+    const peer = tabs.follower.carts.peer as Peer
+    peer.cutNetwork(true)
+    await cluster.run(10_000)
+    const initial = await cluster.ask(server, async it => {
+      await cartsOf(it).put('new', ['tea'])
+      return renderedEntry(cartsOf(it), 'new', {
+        user: 'ann',
+        grants: [{ prefix: 'carts', read: true }]
+      })
+    })
+    const cart = liveRendered(initial, cartsOf, 'new')
+    const screens = screensOf(cart, ({ value = [] }) => value.join())
+    cluster.time.watch(cart.update('new', adding('wine')))
+    cart.follow(peer)
+    await cluster.run(5000)
+    peer.cutNetwork(false)
+    await cluster.run(10_000)
+    expect(screens).toEqual(['tea', 'tea,wine'])
+    expect((await cluster.ask(server, it => cartsOf(it).get('new'))).values).toEqual([
+      ['tea', 'wine']
+    ])
+  })
+})
