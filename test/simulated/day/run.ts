@@ -1,5 +1,6 @@
 /** `npm run long -- day --seeds 1..1000`, or `--seed 42 --trace` for one day step by step. */
 import { parseArgs } from 'node:util'
+import { outcomesOf } from '../seed-processes.ts'
 import { runDay } from './day.ts'
 
 const { values } = parseArgs({
@@ -21,12 +22,15 @@ process.on('unhandledRejection', error =>
 const totals = new Map<string, number>()
 const add = (name: string, count: number): unknown =>
   totals.set(name, (totals.get(name) ?? 0) + count)
-let failed = 0
-for (let seed = first; seed <= last; seed++) {
+const play = async (seed: number) => {
   const day = await runDay(seed, values.messages)
   const problems = [...day.problems, ...unhandled.splice(0).slice(0, 1)]
-  if (values.trace || values.messages) console.log(day.trace.join('\n'))
-  for (const [name, count] of Object.entries(day.counts)) add(name, count)
+  return { problems, counts: day.counts, trace: values.trace || values.messages ? day.trace : [] }
+}
+let failed = 0
+for await (const [seed, { problems, counts, trace }] of outcomesOf(first, last, play)) {
+  if (trace.length > 0) console.log(trace.join('\n'))
+  for (const [name, count] of Object.entries(counts)) add(name, count)
   for (const problem of problems) {
     console.log(`seed ${seed}: ${problem}`)
     add(`seeds that fail: ${problem.split(':')[0]}`, 1)

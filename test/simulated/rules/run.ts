@@ -1,13 +1,13 @@
 /** `npm run long -- rules --seeds 1..1000`: many random runs of actions, `agree` and `derive`. */
 import { parseArgs } from 'node:util'
+import { outcomesOf } from '../seed-processes.ts'
 import { excuse, runRules } from './rules-run.ts'
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '1..100' } } })
 const [first = 1, last = first] = values.seeds.split('..').map(Number)
 const totals = new Map<string, number>()
 let failed = 0
-for (let seed = first; seed <= last; seed++) {
-  const { problems, counts } = await runRules(seed)
+for await (const [seed, { problems, counts }] of outcomesOf(first, last, runRules)) {
   for (const [name, count] of Object.entries(counts))
     totals.set(name, (totals.get(name) ?? 0) + count)
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
