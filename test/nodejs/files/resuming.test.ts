@@ -171,6 +171,8 @@ test('the handler speaks the core protocol of tus, and a new part ends one that 
     expect(answer.headers.get('tus-resumable')).toBe('1.0.0')
     return `${answer.status} ${answer.headers.get('upload-offset')}`
   }
+  const offered = await handle(new Request(file, { method: 'OPTIONS' }))
+  expect(offered.headers.get('tus-version')).toBe('1.0.0')
   const at = (offset: number) => ({
     'content-type': 'application/offset+octet-stream',
     'upload-offset': `${offset}`

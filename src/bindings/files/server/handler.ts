@@ -220,6 +220,7 @@ export function filesHandler<Extra = void>(
     const { headers } = response
     if (request.headers.has('tus-resumable'))
       headers.set('tus-resumable', tusHeaders['tus-resumable'])
+    if (request.method === 'OPTIONS') headers.set('tus-version', tusHeaders['tus-resumable'])
     if (headers.has('access-control-expose-headers'))
       headers.append('access-control-expose-headers', 'content-range, upload-offset, upload-length')
     return request.method === 'HEAD' ? new Response(null, response) : response
