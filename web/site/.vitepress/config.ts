@@ -30,7 +30,11 @@ export default defineConfig({
   ],
   // The repository's own configuration is that of the demo page.
   vite: { configFile: false, build: { chunkSizeWarningLimit: 2000 } },
-  markdown: { anchor: { slugify }, config: adaptToRepository },
+  markdown: {
+    anchor: { slugify },
+    languageAlias: { caddyfile: 'nginx' },
+    config: adaptToRepository
+  },
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
