@@ -201,15 +201,36 @@ test('the sample login does not reach production', async () => {
   }
 })
 
-test('the built app opens without its server', async () => {
+test('the built app has its rows in the HTML, and no cache keeps them', async () => {
   await ben.page.close()
   await server?.stop()
   mkdirSync(join(app, 'page/public/icons'), { recursive: true })
   writeFileSync(join(app, 'page/public/icons/my logo, ü.txt'), 'logo')
   await serve(commandsOf(7), app, previewPort)
-  await ada.page.goto(`http://localhost:${previewPort}`)
+  const built = `http://localhost:${previewPort}`
+  const response = await ada.page.request.get(built)
+  expect(response.headers()['cache-control']).toBe('private, no-store')
+  expect(await response.text()).toMatch(/taken by.*value="Bake a cake"/)
+  expect(await response.text()).not.toMatch(/<script(?! type=)|javascript:/)
+  expect(await (await fetch(built)).text()).not.toContain('Bake a cake')
+  await ada.page.goto(built)
+  await ada.add('Lay the table')
   await ada.seesDone('Bake a cake')
+  await ada.sees('on the server')
+  await expect
+    .poll(async () => (await ada.page.request.get(built)).text())
+    .toContain('Lay the table')
   await ada.isInstalled()
+  expect(
+    await ada.page.evaluate(async () => [
+      await caches.match('/'),
+      await (await caches.match('/index.html'))?.text()
+    ])
+  ).toEqual([undefined, expect.stringContaining('>Loading</main>')])
+  expect(ada.complaints).toEqual([])
+})
+
+test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
   await ada.seesDone('Bake a cake')

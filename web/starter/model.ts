@@ -1,6 +1,7 @@
 /** The app's data, for both the page and the server. */
 import { flag, record, register, text, type Peer } from 'dynamesh'
 import type { FileReference } from 'dynamesh/files'
+import type { RenderedEntries } from 'dynamesh/rendered'
 
 export const cluster = 'my-app'
 
@@ -21,3 +22,10 @@ export const tasksOf = (peer: Peer) => peer.collection('tasks', { of: task })
 
 /** Who has taken each task, by the task's id. Only the action `take` writes it. */
 export const takersOf = (peer: Peer) => peer.collection('takers', { of: text() })
+
+/** What the app server puts into the HTML of a first visit. */
+export interface FirstRows {
+  user: string
+  tasks: RenderedEntries<Task>
+  takers: RenderedEntries<string>
+}

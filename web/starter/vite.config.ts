@@ -14,7 +14,7 @@ const listFiles: Plugin = {
     const publicFiles = globSync('**/*', { cwd: 'page/public' }).filter(name =>
       statSync(`page/public/${name}`).isFile()
     )
-    const paths = ['', ...assets, ...publicFiles].map(name =>
+    const paths = ['index.html', ...assets, ...publicFiles].map(name =>
       encodeURI(`/${name.replaceAll(sep, '/')}`).replace(/[#?]/g, encodeURIComponent)
     )
     const build = { id: crypto.randomUUID(), paths }
@@ -47,10 +47,12 @@ export default defineConfig({
     emptyOutDir: true,
     chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
     rolldownOptions: {
-      input: { index: resolve('page/index.html'), worker: resolve('page/service-worker.ts') },
+      input: {
+        index: resolve('page/index.html'),
+        'service-worker': resolve('page/service-worker.ts')
+      },
       output: {
-        entryFileNames: ({ name }) =>
-          name === 'worker' ? 'service-worker.js' : 'assets/[name]-[hash].js'
+        entryFileNames: ({ name }) => (name === 'index' ? 'assets/[name]-[hash].js' : '[name].js')
       }
     }
   }

@@ -1,18 +1,30 @@
 /** The list of tasks. An edit is on the screen at once, so the page keeps no copy of the data. */
 import { isStoreError } from 'dynamesh'
-import { useEntries, useSyncState } from 'dynamesh/react'
-import { takersOf, tasksOf } from '../model.ts'
+import { useEdits, useEntries, useSyncState } from 'dynamesh/react'
+import { useEffect, useState } from 'react'
+import { takersOf, tasksOf, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 import { Problems } from './problems.tsx'
 import { TaskRow } from './task-row.tsx'
 
-export function App({ session }: { session: AppSession }) {
-  const tasks = tasksOf(session.peer)
-  const { entries, isKnown, error } = useEntries(tasks)
+interface Props {
+  user: string
+  /** Until it has opened, the app shows the `rows` from its HTML. */
+  session: AppSession | undefined
+  rows: FirstRows | undefined
+}
+
+export function App({ user, session, rows }: Props) {
+  const peer = session?.peer
+  const tasks = useEdits(peer, tasksOf, rows?.tasks)
+  const { entries, isKnown, error } = useEntries(peer && tasksOf(peer), { initial: rows?.tasks })
   // One watch of the list is far cheaper than a `useEntry` in each row.
-  const taken = useEntries(takersOf(session.peer)).entries
+  const taken = useEntries(peer && takersOf(peer), { initial: rows?.takers }).entries
   const takers = new Map(taken.map(({ id, value }) => [id, value]))
   const sync = useSyncState(session)
+  // What the user did to the HTML before this script ran would be lost.
+  const [isHydrated, setHydrated] = useState(rows === undefined)
+  useEffect(() => setHydrated(true), [])
 
   function add(form: FormData) {
     // Entries are listed in the order of their ids, so an id begins with the time.
@@ -22,25 +34,35 @@ export function App({ session }: { session: AppSession }) {
   }
 
   return (
-    <>
+    <fieldset disabled={!isHydrated}>
       <header>
         <h1>Tasks</h1>
         <output>{sync}</output>
-        <a href='/login'>{session.user}</a>
-        <button onClick={() => signOut(session)}>Sign out</button>
+        <a href='/login'>{user}</a>
+        <button disabled={!session} onClick={() => session && signOut(session)}>
+          Sign out
+        </button>
       </header>
       <Problems session={session} />
-      <form action={add}>
+      {/* For an action, the server would add an inline script, which a strict policy blocks. */}
+      <form action={isHydrated ? add : undefined}>
         <input name='title' aria-label='New task' placeholder='New task' required />
         <button>Add</button>
       </form>
       {!isKnown && <p>{error?.message ?? 'Loading'}</p>}
       <ul>
         {entries.map(({ id, value }) => (
-          <TaskRow key={id} session={session} id={id} task={value} taker={takers.get(id)} />
+          <TaskRow
+            key={id}
+            session={session}
+            tasks={tasks}
+            id={id}
+            task={value}
+            taker={takers.get(id)}
+          />
         ))}
       </ul>
-    </>
+    </fieldset>
   )
 }
 

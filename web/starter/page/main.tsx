@@ -1,11 +1,11 @@
 /** Starts the page. */
-import { createRoot } from 'react-dom/client'
-import { NewVersion } from './new-version.tsx'
+import { takeRendered } from 'dynamesh/rendered'
+import { createRoot, hydrateRoot } from 'react-dom/client'
+import type { FirstRows } from '../model.ts'
 import { Page } from './page.tsx'
 
-createRoot(document.querySelector('#app') as HTMLElement).render(
-  <>
-    <NewVersion />
-    <Page />
-  </>
-)
+const root = document.querySelector('#app') as HTMLElement
+// There are none in development, or when the page comes from the service worker.
+const rows = takeRendered() as FirstRows | undefined
+if (rows) hydrateRoot(root, <Page rows={rows} />)
+else createRoot(root).render(<Page />)

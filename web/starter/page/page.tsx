@@ -1,22 +1,34 @@
 /** Shows the app of the user who is logged in, or else leads to the login. */
 import { useSession } from 'dynamesh/session/react'
 import { useEffect } from 'react'
-import { cluster } from '../model.ts'
+import { cluster, type FirstRows } from '../model.ts'
 import type { AppActions } from '../server/rules.ts'
 import { App } from './app.tsx'
+import { NewVersion } from './new-version.tsx'
 
 async function logOut() {
   const response = await fetch('/logout', { redirect: 'manual' })
   if (response.status >= 400) throw new Error(`/logout answered ${response.status}.`)
 }
 
-export function Page() {
+export function Page({ rows }: { rows?: FirstRows }) {
   const { session, login, error } = useSession<AppActions>({ cluster, url: '/api/mesh', logOut })
   // When a login ends, unsent work stays in this browser for that user's next login.
   useEffect(() => {
     if (login === 'ended' || login === 'signed out') location.assign('/login')
   }, [login])
-  if (session !== undefined) return <App key={session.user} session={session} />
-  if (login === 'signing out') return <p>Signed out. The login ends when the server answers.</p>
-  return error && <p role='alert'>{error.message}</p>
+  const user = login === undefined ? rows?.user : session?.user
+  // A service worker from before the login would serve the empty page in place of the rendered one.
+  const isPastLogin = session !== undefined || error !== undefined
+  return (
+    <>
+      {isPastLogin && <NewVersion />}
+      {login === 'signing out' ? (
+        <p>Signed out. The login ends when the server answers.</p>
+      ) : (
+        error && <p role='alert'>{error.message}</p>
+      )}
+      {user && <App key={user} user={user} session={session} rows={rows} />}
+    </>
+  )
 }

@@ -5,9 +5,9 @@ import { useProblems } from 'dynamesh/session/react'
 import { useEffect, useState } from 'react'
 import type { AppSession } from '../server/rules.ts'
 
-export function Problems({ session }: { session: AppSession }) {
+export function Problems({ session }: { session: AppSession | undefined }) {
   const problems = useProblems(session)
-  const { error } = useActions(session.actions)
+  const { error } = useActions(session?.actions)
 
   // Any call that fails ends here, so the components need no `catch`.
   const [failure, setFailure] = useState<string>()

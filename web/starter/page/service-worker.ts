@@ -47,7 +47,8 @@ self.addEventListener('message', event => event.waitUntil(self.skipWaiting()))
 self.addEventListener('activate', event => event.waitUntil(deleteOldVersions()))
 self.addEventListener('fetch', event => {
   const { origin, pathname } = new URL(event.request.url)
-  const path = spelledAsKept(pathname)
+  // The server's answer to `/` has one user's rows, so only the empty page is kept.
+  const path = pathname === '/' ? '/index.html' : spelledAsKept(pathname)
   const isOwn = paths.includes(path)
   if (origin !== location.origin || !(isOwn || path.startsWith('/assets/'))) return
   const kept = caches.match(path, { ...(isOwn && { cacheName }), ignoreVary: true })

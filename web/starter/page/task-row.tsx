@@ -1,24 +1,26 @@
 /** One task: edits that merge, an action that the server decides, and a photo. */
 import { useFile } from 'dynamesh/files/react'
 import { useActions } from 'dynamesh/react'
-import { tasksOf, type Task } from '../model.ts'
+import type { Edits } from 'dynamesh/rendered'
+import type { Task } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 
 interface Props {
-  session: AppSession
+  session: AppSession | undefined
+  tasks: Edits<Task>
   id: string
   task: Task
   taker: string | undefined
 }
 
-export function TaskRow({ session, id, task, taker }: Props) {
-  const { peer, actions, files } = session
-  const tasks = tasksOf(peer)
+export function TaskRow({ session, tasks, id, task, taker }: Props) {
+  const { actions, files } = session ?? {}
   const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
   const photo = useFile(files, task.photo)
 
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
-  const attach = async (file?: File) => file && edit({ photo: await files.add('tasks', file) })
+  const attach = async (file?: File) =>
+    file && files && edit({ photo: await files.add('tasks', file) })
 
   return (
     <li>
@@ -36,13 +38,18 @@ export function TaskRow({ session, id, task, taker }: Props) {
       {taker ? (
         <span>taken by {taker}</span>
       ) : (
-        <button disabled={isAsking} onClick={() => actions.send('take', { id })}>
+        <button disabled={!actions || isAsking} onClick={() => actions?.send('take', { id })}>
           {isAsking ? 'Asking' : 'Take'}
         </button>
       )}
       <label>
         Photo
-        <input type='file' accept='image/*' onChange={event => attach(event.target.files?.[0])} />
+        <input
+          type='file'
+          disabled={!files}
+          accept='image/*'
+          onChange={event => attach(event.target.files?.[0])}
+        />
       </label>
       <button onClick={() => tasks.delete(id)}>Delete</button>
       {task.photo && (

@@ -33,5 +33,5 @@ export function startApp(peer: Peer, key: string, login: Login, uploadFolder: st
     .use('/api/mesh', nodejsListener(sessions))
     .use('/files', nodejsListener(files))
 
-  return { routes, actions: serveActions(peer, defineActions(peer)) }
+  return { routes, sessions, actions: serveActions(peer, defineActions(peer)) }
 }

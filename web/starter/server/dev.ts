@@ -12,6 +12,7 @@ import {
   type ViteDevServer
 } from 'vite'
 import { cluster } from '../model.ts'
+import { builtPage } from './built-page.ts'
 
 if (process.env['NODE_ENV'] === 'production')
   throw new Error('This server lets anybody log in. In production, run "npm start".')
@@ -53,7 +54,9 @@ async function reload(vite: ViteDevServer) {
 
 const appServer: Plugin = {
   name: 'app-server',
-  configurePreviewServer: vite => void vite.middlewares.use(app.routes),
+  async configurePreviewServer(vite) {
+    vite.middlewares.use(app.routes.use(await builtPage(peer, app.sessions)))
+  },
   configureServer(vite) {
     vite.middlewares.use(
       express().use((request, response, next) => app.routes(request, response, next))

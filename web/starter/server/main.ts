@@ -3,6 +3,7 @@ import { authorityOf, createPeer, issueTicket } from 'dynamesh'
 import express from 'express'
 import { cluster } from '../model.ts'
 import { startApp } from './app.ts'
+import { builtPage } from './built-page.ts'
 import { createLogin } from './login.ts'
 
 function setting(name: string): string {
@@ -23,7 +24,8 @@ const peer = await createPeer({
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
 
-const { routes, actions } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
+const { routes, sessions, actions } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
+routes.use(await builtPage(peer, sessions))
 routes.use(express.static('dist')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
 
 // An action that is cut off would run again at the next app server.
