@@ -1,5 +1,10 @@
 /** Rows that a server has rendered, beside a device's own copy. Each story lists every screen. */
-import { describe, expect, test, vi } from 'vitest'
+import { createRequire } from 'node:module'
+import { act, createElement, type ReactNode } from 'react'
+import { hydrateRoot } from 'react-dom/client'
+import { renderToString } from 'react-dom/server'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { useEdits, useEntry } from '../../../src/entry/react.ts'
 import { counter, encrypted, json, record, text } from '../../../src/entry/public.ts'
 import {
   liveRendered,
@@ -61,6 +66,7 @@ async function scene(grant = 'tasks') {
   return {
     cluster,
     peer,
+    device,
     atServer,
     atDevice,
     tasks: tasksOf(peer),
@@ -116,6 +122,25 @@ describe('a back end', () => {
     await expect(atDevice(it => renderedEntries(it, login))).rejects.toMatchObject({
       code: 'ERR_READ_QUORUM'
     })
+  })
+
+  test('gives up when the servers are silent', async () => {
+    const { cluster, device, tasks } = await scene()
+    const codes: unknown[] = []
+    cluster.network.clog(ada, device, 60_000)
+    for (const reading of [renderedEntries(tasks, login), renderedEntry(tasks, 'a', login)])
+      reading.catch((error: unknown) => codes.push(Reflect.get(Object(error), 'code')))
+    await cluster.run(1100)
+    expect(codes).toEqual(['ERR_READ_QUORUM', 'ERR_READ_QUORUM'])
+  })
+
+  test('refuses a value that JSON would change', async () => {
+    const { cluster } = await scene()
+    const codec = { encode: () => Uint8Array.of(1), decode: () => new Date(0) }
+    const reading = cluster.ask(ada, it =>
+      renderedEntries(it.collection('tasks', { codec, merge: 'last-write-wins' }), login)
+    )
+    await expect(reading).rejects.toMatchObject({ code: 'ERR_VALUE_NOT_SERIALIZABLE' })
   })
 
   test("keeps users' text as text in HTML", () => {
@@ -293,3 +318,44 @@ describe('edits before the page has a peer', () => {
     ])
   })
 })
+
+test(
+  'useEntry hydrates, keeps an early edit, and shows the rendered entry no second time',
+  long,
+  async () => {
+    const { peer, atServer, cluster } = await scene()
+    const initial = await atServer(it => renderedEntry(it, 'a', login))
+    const drawn: string[] = []
+    function Row({ of }: { readonly of?: Peer }): ReactNode {
+      const line = lineOf(useEntry(of && tasksOf(of), 'a', { initial, suspend: true }).value)
+      const { update } = useEdits(of, tasksOf, initial)
+      if (drawn.at(-1) !== line) drawn.push(line)
+      return createElement('button', { onClick: () => update('a', vote) }, line)
+    }
+    const { JSDOM } = createRequire(import.meta.url)('jsdom') as {
+      JSDOM: new (html: string) => { window: Window }
+    }
+    const { window } = new JSDOM(`<main>${renderToString(createElement(Row))}</main>`)
+    const main = window.document.querySelector('main') as HTMLElement
+    expect(main.textContent).toBe('a')
+    vi.stubGlobal('window', window).stubGlobal('IS_REACT_ACT_ENVIRONMENT', true)
+    onTestFinished(() => void vi.unstubAllGlobals())
+    const complaints = vi.spyOn(console, 'error')
+
+    const root = await act(async () =>
+      hydrateRoot(main, createElement(Row), { onRecoverableError: console.error })
+    )
+    const show = async (props: { of?: Peer; key?: string }): Promise<void> => {
+      await act(async () => root.render(createElement(Row, props)))
+      await act(() => cluster.run(1000))
+    }
+    await act(async () => main.querySelector('button')?.click())
+    await show({ of: peer })
+    await act(() => atServer(it => it.update('a', rename('A'))))
+    await show({})
+    await show({ of: peer, key: 'mounted again' })
+    await act(async () => root.unmount())
+    expect(drawn).toEqual(['a', 'a+', 'A+', 'none', 'A+'])
+    expect(complaints).not.toHaveBeenCalled()
+  }
+)
