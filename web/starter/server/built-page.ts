@@ -29,6 +29,7 @@ export async function builtPage(peer: Peer, sessions: SessionHandler<Request>) {
     const html = await sessions
       .login(fetchRequest, request)
       .then(login => login && withRows(login))
+      // oxlint-disable-next-line no-console -- This is the app server's log.
       .catch(console.error)
     // The empty page reads its rows by itself, or leads to the login.
     return new Response(html ?? empty, { headers })
