@@ -1,7 +1,9 @@
 /**
- * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,yjs,tinybase,dexie]`: what
- * a list costs a real page, beside Yjs, TinyBase and Dexie. Times are CPU time of the main thread.
- * The contenders take turns, and each figure is the median of its rounds.
+ * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,yjs,tinybase,dexie]
+ * [--steps far,phone,days,slow] [--beside COMMIT]`: what a list costs a real page, beside Yjs,
+ * TinyBase and Dexie. `--beside` adds the page and the server of another commit of dynamesh. Times
+ * are CPU time of the main thread. The contenders take turns, and each figure is the median of its
+ * rounds.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,39 +11,48 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { printTable } from '../setup/table.ts'
 import { servers } from './pages/servers.ts'
-import { figures, measure, type Figures } from './pages/visits.ts'
+import type { Contender } from './pages/site.ts'
+import { figures, measure, steps, type Figures } from './pages/visits.ts'
 
 const { values } = parseArgs({
   options: {
     items: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '3' },
-    only: { type: 'string', default: Object.keys(servers).join() }
+    only: { type: 'string', default: Object.keys(servers).join() },
+    steps: { type: 'string', default: steps.join() },
+    beside: { type: 'string' }
   }
 })
-const results = new Map(values.only.split(',').map(name => [name, [] as Figures[]]))
+const wanted = values.steps.split(',')
+if (!wanted.every(name => steps.some(step => step === name)))
+  throw new Error(`The steps are ${steps.join()}.`)
+const contenders: Contender[] = values.only.split(',').map(name => ({ name }))
+if (values.beside !== undefined) contenders.push({ name: 'dynamesh', commit: values.beside })
+const titleOf = ({ name, commit }: Contender): string => commit ?? name
+const results = new Map(contenders.map(contender => [contender, [] as Figures[]]))
 
 for (let round = 1; round <= Number(values.rounds); round++) {
   for (const [contender, rounds] of results) {
-    console.error(`round ${round}: ${contender}`)
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-pages-'))
     try {
-      rounds.push(await measure(contender, Number(values.items), folder))
+      rounds.push(await measure(contender, Number(values.items), wanted, folder))
+      console.error(`round ${round}, ${titleOf(contender)}: ${JSON.stringify(rounds.at(-1))}`)
     } finally {
       await rm(folder, { recursive: true, force: true, maxRetries: 5 })
     }
   }
 }
 
-const shown = (value: number): string =>
-  value.toLocaleString(
+const shown = (value: number | undefined): string =>
+  value?.toLocaleString(
     'en',
     value < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 }
-  )
-const medianOf = (rounds: readonly Figures[], figure: keyof Figures): number =>
-  rounds.map(each => each[figure]).sort((a, b) => a - b)[rounds.length >> 1] ?? NaN
+  ) ?? ''
+const medianOf = (rounds: readonly Figures[], figure: keyof Figures): number | undefined =>
+  rounds.flatMap(each => each[figure] ?? []).sort((a, b) => a - b)[rounds.length >> 1]
 
 printTable(
-  [`${shown(Number(values.items))} items`, ...results.keys()],
+  [`${shown(Number(values.items))} items`, ...contenders.map(titleOf)],
   Object.entries(figures).map(([figure, title]) => [
     title,
     ...Array.from(results.values(), rounds => shown(medianOf(rounds, figure as keyof Figures)))

@@ -6,6 +6,11 @@ import { projectFolder } from './project.ts'
 
 /** Imports `src/entry/NAME.ts` of a commit. */
 export async function entryOfRelease<Entry>(commit: string, name: string): Promise<Entry> {
+  return (await import(join(entriesOfRelease(commit), `${name}.ts`))) as Entry
+}
+
+/** The folder `src/entry` of a commit. */
+export function entriesOfRelease(commit: string): string {
   const sources = join(projectFolder, '.cache', 'sources')
   const folder = join(sources, `${commit}-entries`)
   if (!existsSync(folder)) {
@@ -20,5 +25,5 @@ export async function entryOfRelease<Entry>(commit: string, name: string): Promi
     if (existsSync(folder)) rmSync(draft, { recursive: true })
     else renameSync(draft, folder)
   }
-  return (await import(join(folder, 'src', 'entry', `${name}.ts`))) as Entry
+  return join(folder, 'src', 'entry')
 }

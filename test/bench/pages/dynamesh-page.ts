@@ -1,5 +1,5 @@
 /** A client. It draws a window of the list first, and then holds all of it. */
-import { createPeer } from '../../../src/entry/browser-split.ts'
+import { createPeer, flag, number, record, text } from '../../../src/entry/browser-split.ts'
 import { cluster, itemsOf } from './items.ts'
 import { draw, offer, settings } from './screen.ts'
 import { rowsOnScreen } from './workload.ts'
@@ -16,7 +16,7 @@ async function start(): Promise<void> {
       return response.text()
     }
   })
-  const items = itemsOf(peer)
+  const items = itemsOf(peer, { flag, number, record, text })
   const [top, all] = [items.live({ limit: rowsOnScreen }), items.live()]
   let isWidened = false
   top.subscribe(({ entries }) => {
@@ -29,7 +29,8 @@ async function start(): Promise<void> {
   })
   offer({
     all: () => all.snapshot().entries.map(({ id, value }) => [id, value]),
-    add: pairs => peer.batch(batch => pairs.forEach(([id, item]) => batch.put(items, id, item)))
+    add: pairs => peer.batch(batch => pairs.forEach(([id, item]) => batch.put(items, id, item))),
+    signOut: () => peer.forget()
   })
 }
 

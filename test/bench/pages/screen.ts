@@ -12,13 +12,16 @@ export interface App {
   all(): readonly Pair[]
   /** Adds many items in one transaction. */
   add(pairs: readonly Pair[]): unknown
+  /** Sends what is unsent, and deletes the device's data. */
+  signOut?(): Promise<unknown>
 }
 
 /** The script in the page's HTML defines it. */
 export interface Bench {
   readonly settings: Settings
-  readonly first: PromiseWithResolvers<void>
-  readonly whole: PromiseWithResolvers<void>
+  /** Each resolves with the time of day at which the rows were there. */
+  readonly first: PromiseWithResolvers<number>
+  readonly whole: PromiseWithResolvers<number>
   app?: App
 }
 
@@ -42,5 +45,5 @@ function reach(name: 'first' | 'whole'): void {
   if (reached.has(name)) return
   reached.add(name)
   performance.mark(name)
-  bench[name].resolve()
+  bench[name].resolve(Date.now())
 }

@@ -8,7 +8,8 @@ import { createWsServer } from 'tinybase/synchronizers/synchronizer-ws-server'
 import { WebSocket, WebSocketServer } from 'ws'
 import * as sync from 'y-protocols/sync'
 import * as Y from 'yjs'
-import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/nodejs.ts'
+import * as today from '../../../src/entry/nodejs.ts'
+import { entryOfRelease } from '../../setup/release-sources.ts'
 import { cluster, itemsOf } from './items.ts'
 import type { Settings } from './screen.ts'
 import type { Item, Pair } from './workload.ts'
@@ -18,6 +19,8 @@ export interface Place {
   readonly port: number
   /** The port by which pages reach `port`. */
   readonly outerPort: number
+  /** The commit of dynamesh, if it is not this checkout. */
+  readonly commit: string | undefined
 }
 
 export interface Server {
@@ -32,7 +35,10 @@ export interface Server {
 
 type Start = (pairs: readonly Pair[], place: Place) => Promise<Server>
 
-const dynamesh: Start = async (pairs, { folder, port, outerPort }) => {
+const dynamesh: Start = async (pairs, { folder, port, outerPort, commit }) => {
+  const library =
+    commit === undefined ? today : await entryOfRelease<typeof today>(commit, 'nodejs')
+  const { authorityOf, createKey, createPeer, issueTicket } = library
   const key = createKey()
   const [authority, outer] = [authorityOf(key), `/ip4/127.0.0.1/tcp/${outerPort}/ws`]
   const peer = await createPeer({
@@ -44,7 +50,7 @@ const dynamesh: Start = async (pairs, { folder, port, outerPort }) => {
     announce: [outer],
     timeoutMs: 60_000
   })
-  const items = itemsOf(peer)
+  const items = itemsOf(peer, library)
   for (let at = 0; at < pairs.length; at += 100)
     await Promise.all(pairs.slice(at, at + 100).map(([id, item]) => items.put(id, item)))
   const grants = [{ prefix: 'items', read: true, write: true }]

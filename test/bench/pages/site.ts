@@ -5,37 +5,48 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build, type Rolldown } from 'vite'
+import { entriesOfRelease } from '../../setup/release-sources.ts'
 import type { Settings } from './screen.ts'
+import type { Server } from './servers.ts'
+
+export interface Contender {
+  /** Names its page and its server. */
+  readonly name: string
+  /** The commit of dynamesh, if it is not this checkout. */
+  readonly commit?: string
+}
 
 export interface Site {
   readonly port: number
-  /** Gzipped bytes of the scripts that were fetched. */
-  scriptBytes: number
+  /** The scripts that were asked for: the time of day, and their gzipped bytes. */
+  readonly fetched: { readonly atMs: number; readonly bytes: number }[]
   /** False makes `/data/` fail. The scripts stay, as they would with a service worker. */
   isOnline: boolean
   close(): void
 }
 
 export async function serveSite(
-  contender: string,
-  settings: Settings,
-  data: (name: string) => string | undefined
+  { name, commit }: Contender,
+  size: number,
+  backEnd: Server
 ): Promise<Site> {
+  const alias = commit === undefined ? {} : { '../../../src/entry': entriesOfRelease(commit) }
   const { output } = (await build({
     configFile: false,
     logLevel: 'error',
+    resolve: { alias },
     build: {
       write: false,
-      rolldownOptions: { input: join(import.meta.dirname, `${contender}-page.ts`) }
+      rolldownOptions: { input: join(import.meta.dirname, `${name}-page.ts`) }
     }
   })) as Rolldown.RolldownOutput
   const chunks = output.filter(file => file.type === 'chunk')
   const scripts = new Map(chunks.map(({ fileName, code }) => [`/${fileName}`, gzipSync(code)]))
-  const html = pageOf(output[0], settings)
+  const html = pageOf(output[0], { ...backEnd.settings, size })
   const server = createServer(({ url = '' }, response) => {
     const script = scripts.get(url)
     if (script !== undefined) {
-      site.scriptBytes += script.length
+      site.fetched.push({ atMs: Date.now(), bytes: script.length })
       const headers = {
         'content-type': 'text/javascript',
         'content-encoding': 'gzip',
@@ -44,13 +55,13 @@ export async function serveSite(
       response.writeHead(200, headers).end(script)
     } else if (url === '/') response.writeHead(200, { 'content-type': 'text/html' }).end(html)
     else if (site.isOnline && url.startsWith('/data/'))
-      response.end(data(url.slice('/data/'.length)))
+      response.end(backEnd.data?.(url.slice('/data/'.length)))
     else response.writeHead(503).end()
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const site: Site = {
     port: (server.address() as AddressInfo).port,
-    scriptBytes: 0,
+    fetched: [],
     isOnline: true,
     close: () => server.close().closeAllConnections()
   }

@@ -6,40 +6,58 @@ import { bareBrowser, type BareBrowser, type BareTab } from '../browser/bare-bro
 import { LongWay } from './long-way.ts'
 import { atRest, heapMb, spentOn, type Spent } from './meter.ts'
 import { servers, type Server } from './servers.ts'
-import { serveSite, type Site } from './site.ts'
+import { serveSite, type Contender, type Site } from './site.ts'
 import { pairsOf, textOf, type Pair } from './workload.ts'
 
 export const figures = {
   scriptKb: 'script until the first rows, kB gzipped',
   trips: 'round trips until the first rows',
+  phone: 'on a phone, until the first rows, ms by the clock',
   firstVisit: 'first visit, until all is shown and stored, ms',
   heap: 'heap, MB',
   idle: 'idle, ms a second',
   secondTab: 'a second tab, ms of both',
   offline: 'reopened offline, until all rows, ms',
   longestTask: 'longest task of those visits, ms',
-  import: 'import of 5,000, ms'
+  import: 'import of 5,000, ms',
+  failedCalls: 'calls that fail in an import and a sign-out, at a sixth of the CPU'
 } as const
 
-export type Figures = Readonly<Record<keyof typeof figures, number>>
+export type Figures = Readonly<Partial<Record<keyof typeof figures, number>>>
+
+/** They are taken in this order. */
+export const steps = ['far', 'phone', 'days', 'slow'] as const
 
 const [importedCount, idleSeconds, patienceMs] = [5000, 20, 600_000]
 
-export async function measure(contender: string, size: number, folder: string): Promise<Figures> {
-  const start = servers[contender]
-  if (start === undefined) throw new Error(`There is no contender ${contender}.`)
+export async function measure(
+  contender: Contender,
+  size: number,
+  wanted: readonly string[],
+  folder: string
+): Promise<Figures> {
+  const { name, commit } = contender
+  const start = servers[name]
+  if (start === undefined) throw new Error(`There is no contender ${name}.`)
   const [way, pairs, [port = 0]] = [
     new LongWay(),
     pairsOf(0, size),
     await freePorts('127.0.0.1', 1)
   ]
   const outerPort = await way.to(port)
-  const server = await start(pairs, { folder: join(folder, 'server'), port, outerPort })
-  const site = await serveSite(contender, { ...server.settings, size }, name => server.data?.(name))
+  const server = await start(pairs, { folder: join(folder, 'server'), port, outerPort, commit })
+  const site = await serveSite(contender, size, server)
   const url = `http://127.0.0.1:${await way.to(site.port)}/`
   const user = new User({ way, server, site, url, port, folder, pairs })
   try {
-    return { ...(await user.fromFarAway()), ...(await user.dayByDay()) }
+    const found: Figures = {}
+    for (const step of steps.filter(each => wanted.includes(each))) {
+      Object.assign(found, await user[step]())
+      await user.quit()
+      way.oneWayMs = 0
+      way.downBytesPerMs = Infinity
+    }
+    return found
   } finally {
     await user.quit()
     way.close()
@@ -59,6 +77,13 @@ interface Stage {
   readonly pairs: readonly Pair[]
 }
 
+/** A page, and the times of day at which it was asked for and had its rows. */
+interface Opened {
+  readonly tab: BareTab
+  readonly askedMs: number
+  readonly shownMs: number
+}
+
 class User {
   readonly #stage: Stage
   #browser: BareBrowser | undefined
@@ -67,17 +92,50 @@ class User {
     this.#stage = stage
   }
 
-  async fromFarAway(): Promise<Pick<Figures, 'scriptKb' | 'trips'>> {
+  /** The first visit of all, so the counts begin at nothing. */
+  async far(): Promise<Figures> {
     const { way, site } = this.#stage
-    way.oneWayMs = 100
-    await this.#open(await this.#launch('far'), 'first')
-    const found = { trips: way.trips, scriptKb: site.scriptBytes / 1000 }
-    await this.quit()
-    way.oneWayMs = 0
-    return found
+    // What a page sends after a pause counts as a further trip, if an answer came in that pause. So
+    // a round trip is much longer than any pause for computing.
+    way.oneWayMs = 250
+    const { shownMs } = await this.#open(await this.#launch('far'), 'first')
+    const scripts = site.fetched.filter(({ atMs }) => atMs + way.oneWayMs <= shownMs)
+    return {
+      trips: way.tripsUntil(shownMs),
+      scriptKb: scripts.reduce((sum, { bytes }) => sum + bytes, 0) / 1000
+    }
   }
 
-  async dayByDay(): Promise<Omit<Figures, 'scriptKb' | 'trips'>> {
+  /** Lighthouse's phone: a fourth of the CPU, 150 ms for a round trip, and 1.6 Mbit/s. */
+  async phone(): Promise<Figures> {
+    const { way } = this.#stage
+    way.oneWayMs = 75
+    way.downBytesPerMs = 200
+    const { askedMs, shownMs } = await this.#open(await this.#launch('phone'), 'first', 4)
+    return { phone: shownMs - askedMs }
+  }
+
+  /** The user signs out as soon as the import is stored, while most of it is unsent. */
+  async slow(): Promise<Figures> {
+    const { server, pairs } = this.#stage
+    const { tab } = await this.#open(await this.#launch('near'), 'whole')
+    if ((await tab.evaluate(`'signOut' in bench.app`)) !== true) return {}
+    const before = (await server.all?.()) ?? []
+    const added = pairsOf(pairs.length + importedCount, importedCount)
+    await tab.evaluate(`void (bench.added = ${JSON.stringify(added)})`)
+    await tab.send('Emulation.setCPUThrottlingRate', { rate: 6 })
+    let failedCalls = 0
+    for (const call of ['add(bench.added)', 'signOut()']) {
+      const failure = await tab.evaluate(`bench.app.${call}.then(() => undefined, String)`)
+      if (typeof failure !== 'string') continue
+      console.error(`${call} has failed: ${failure}`)
+      failedCalls += 1
+    }
+    if (failedCalls === 0) mustEqual('server', (await server.all?.()) ?? [], [...before, ...added])
+    return { failedCalls }
+  }
+
+  async days(): Promise<Figures> {
     let browser = await this.#launch('near')
     const first = await this.#visit(browser)
     const heap = await heapMb(first.tab)
@@ -123,18 +181,21 @@ class User {
     else way.closed.add(port)
   }
 
-  async #open(browser: BareBrowser, rows: 'first' | 'whole'): Promise<BareTab> {
-    const tab = await browser.open(this.#stage.url)
+  async #open(browser: BareBrowser, rows: 'first' | 'whole', slowdown = 1): Promise<Opened> {
+    const tab = await browser.open('about:blank')
+    if (slowdown > 1) await tab.send('Emulation.setCPUThrottlingRate', { rate: slowdown })
+    const askedMs = Date.now()
+    await tab.send('Page.navigate', { url: this.#stage.url })
     await until('the page', () => tab.evaluate(`'bench' in globalThis`))
     const late = `new Promise((_, fail) => setTimeout(fail, ${patienceMs}, 'the rows did not come'))`
-    await tab.evaluate(`Promise.race([bench.${rows}.promise, ${late}])`)
-    return tab
+    const shownMs = Number(await tab.evaluate(`Promise.race([bench.${rows}.promise, ${late}])`))
+    return { tab, askedMs, shownMs }
   }
 
   async #visit(browser: BareBrowser): Promise<Spent & { readonly tab: BareTab }> {
     const opened = Promise.withResolvers<BareTab>()
     const spent = await spentOn(browser, async () => {
-      opened.resolve(await this.#open(browser, 'whole'))
+      opened.resolve((await this.#open(browser, 'whole')).tab)
       await atRest(await opened.promise)
     })
     const tab = await opened.promise
