@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,yjs,tinybase,dexie]
+ * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,rendered,yjs,…]
  * [--steps far,phone,days,slow] [--beside COMMIT]`: what a list costs a real page, beside Yjs,
  * TinyBase and Dexie. `--beside` adds the page and the server of another commit of dynamesh. Times
  * are CPU time of the main thread. The contenders take turns, and each figure is the median of its
@@ -58,3 +58,5 @@ printTable(
     ...Array.from(results.values(), rounds => shown(medianOf(rounds, figure as keyof Figures)))
   ])
 )
+if (contenders.some(({ name }) => name === 'rendered'))
+  console.log('"rendered" is dynamesh with its first rows in the HTML. The others could do so too.')

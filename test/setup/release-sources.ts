@@ -12,11 +12,11 @@ export async function entryOfRelease<Entry>(commit: string, name: string): Promi
 /** The folder `src/entry` of a commit. */
 export function entriesOfRelease(commit: string): string {
   const sources = join(projectFolder, '.cache', 'sources')
-  const folder = join(sources, `${commit}-entries`)
+  const folder = join(sources, `${commit}-src`)
   if (!existsSync(folder)) {
     mkdirSync(sources, { recursive: true })
     const draft = mkdtempSync(`${folder}-`)
-    const input = execFileSync('git', ['archive', commit, 'src', 'package.json'], {
+    const input = execFileSync('git', ['archive', commit, 'src', 'package.json', 'tsconfig.json'], {
       cwd: projectFolder,
       maxBuffer: 2 ** 26
     })

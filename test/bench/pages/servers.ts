@@ -9,10 +9,11 @@ import { WebSocket, WebSocketServer } from 'ws'
 import * as sync from 'y-protocols/sync'
 import * as Y from 'yjs'
 import * as today from '../../../src/entry/nodejs.ts'
+import { renderedEntries, renderedScript } from '../../../src/entry/rendered.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
 import { cluster, itemsOf } from './items.ts'
 import type { Settings } from './screen.ts'
-import type { Item, Pair } from './workload.ts'
+import { rowsOnScreen, type Item, type Pair } from './workload.ts'
 
 export interface Place {
   readonly folder: string
@@ -27,6 +28,8 @@ export interface Server {
   readonly settings: Omit<Settings, 'size'>
   /** Answers a request for `/data/NAME`. */
   data?(name: string): string
+  /** The first rows as HTML, read anew for each visit. */
+  render?(): Promise<string>
   /** What it holds, if pages send it anything. */
   all?(): Promise<readonly Pair[]>
   has?(id: string): Promise<boolean>
@@ -35,7 +38,11 @@ export interface Server {
 
 type Start = (pairs: readonly Pair[], place: Place) => Promise<Server>
 
-const dynamesh: Start = async (pairs, { folder, port, outerPort, commit }) => {
+async function dynamesh(
+  pairs: readonly Pair[],
+  { folder, port, outerPort, commit }: Place,
+  isRendered = false
+): Promise<Server> {
   const library =
     commit === undefined ? today : await entryOfRelease<typeof today>(commit, 'nodejs')
   const { authorityOf, createKey, createPeer, issueTicket } = library
@@ -54,7 +61,15 @@ const dynamesh: Start = async (pairs, { folder, port, outerPort, commit }) => {
   for (let at = 0; at < pairs.length; at += 100)
     await Promise.all(pairs.slice(at, at + 100).map(([id, item]) => items.put(id, item)))
   const grants = [{ prefix: 'items', read: true, write: true }]
+  const render = async (): Promise<string> => {
+    const initial = await renderedEntries(items, { user: 'ada', grants }, { limit: rowsOnScreen })
+    // A title has only letters and digits.
+    return (
+      initial.entries.map(({ value }) => `<p>${value.title}</p>`).join('') + renderedScript(initial)
+    )
+  }
   return {
+    ...(isRendered && { render }),
     settings: { authority, address: `${outer}/p2p/${peer.peerId}` },
     data: peerId => issueTicket(key, { cluster, peerId, grants }),
     all: async () => (await items.entries()).entries.map(({ id, value }) => [id, value]),
@@ -127,7 +142,13 @@ const dexie: Start = async pairs => ({
   stop: () => undefined
 })
 
-export const servers: Readonly<Record<string, Start>> = { dynamesh, yjs, tinybase, dexie }
+export const servers: Readonly<Record<string, Start>> = {
+  dynamesh,
+  rendered: (pairs, place) => dynamesh(pairs, place, true),
+  yjs,
+  tinybase,
+  dexie
+}
 
 async function listening(port: number): Promise<WebSocketServer> {
   const server = new WebSocketServer({ host: '127.0.0.1', port })

@@ -1,6 +1,6 @@
 /** The production build of a contender's page, and its web server. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -8,6 +8,7 @@ import { build, type Rolldown } from 'vite'
 import { entriesOfRelease } from '../../setup/release-sources.ts'
 import type { Settings } from './screen.ts'
 import type { Server } from './servers.ts'
+import { rowsOnScreen } from './workload.ts'
 
 export interface Contender {
   /** Names its page and its server. */
@@ -24,6 +25,11 @@ export interface Site {
   isOnline: boolean
   close(): void
 }
+
+/** Tells the benchmark when the rendered rows are in the document. They need no script. */
+const noticeRows = `<script>
+  if (document.querySelectorAll('p').length === ${rowsOnScreen}) bench.first.resolve(Date.now())
+</script>`
 
 export async function serveSite(
   { name, commit }: Contender,
@@ -43,6 +49,12 @@ export async function serveSite(
   const chunks = output.filter(file => file.type === 'chunk')
   const scripts = new Map(chunks.map(({ fileName, code }) => [`/${fileName}`, gzipSync(code)]))
   const html = pageOf(output[0], { ...backEnd.settings, size })
+  const sendPage = async (response: ServerResponse): Promise<void> => {
+    const rows = backEnd.render === undefined ? '' : (await backEnd.render()) + noticeRows
+    response
+      .writeHead(200, { 'content-type': 'text/html', 'content-encoding': 'gzip' })
+      .end(gzipSync(html + rows))
+  }
   const server = createServer(({ url = '' }, response) => {
     const script = scripts.get(url)
     if (script !== undefined) {
@@ -53,7 +65,7 @@ export async function serveSite(
         'cache-control': 'max-age=86400, immutable'
       }
       response.writeHead(200, headers).end(script)
-    } else if (url === '/') response.writeHead(200, { 'content-type': 'text/html' }).end(html)
+    } else if (url === '/') void sendPage(response)
     else if (site.isOnline && url.startsWith('/data/'))
       response.end(backEnd.data?.(url.slice('/data/'.length)))
     else response.writeHead(503).end()

@@ -51,7 +51,9 @@ export async function measure(
   const user = new User({ way, server, site, url, port, folder, pairs })
   try {
     const found: Figures = {}
-    for (const step of steps.filter(each => wanted.includes(each))) {
+    // Rendering changes only the way to the first rows.
+    const possible = server.render === undefined ? steps : (['far', 'phone'] as const)
+    for (const step of possible.filter(each => wanted.includes(each))) {
       Object.assign(found, await user[step]())
       await user.quit()
       way.oneWayMs = 0
@@ -94,11 +96,15 @@ class User {
 
   /** The first visit of all, so the counts begin at nothing. */
   async far(): Promise<Figures> {
-    const { way, site } = this.#stage
+    const { way, site, server, pairs } = this.#stage
     // What a page sends after a pause counts as a further trip, if an answer came in that pause. So
     // a round trip is much longer than any pause for computing.
-    way.oneWayMs = 250
-    const { shownMs } = await this.#open(await this.#launch('far'), 'first')
+    way.oneWayMs = 500
+    const { tab, shownMs } = await this.#open(await this.#launch('far'), 'first')
+    if (server.render !== undefined) {
+      await reached(tab, 'whole')
+      mustEqual('page', await allIn(tab), pairs)
+    }
     const scripts = site.fetched.filter(({ atMs }) => atMs + way.oneWayMs <= shownMs)
     return {
       trips: way.tripsUntil(shownMs),
@@ -187,9 +193,7 @@ class User {
     const askedMs = Date.now()
     await tab.send('Page.navigate', { url: this.#stage.url })
     await until('the page', () => tab.evaluate(`'bench' in globalThis`))
-    const late = `new Promise((_, fail) => setTimeout(fail, ${patienceMs}, 'the rows did not come'))`
-    const shownMs = Number(await tab.evaluate(`Promise.race([bench.${rows}.promise, ${late}])`))
-    return { tab, askedMs, shownMs }
+    return { tab, askedMs, shownMs: await reached(tab, rows) }
   }
 
   async #visit(browser: BareBrowser): Promise<Spent & { readonly tab: BareTab }> {
@@ -216,6 +220,12 @@ class User {
     if (server.all !== undefined) mustEqual('server', await server.all(), [...pairs, ...added])
     return spent
   }
+}
+
+/** Resolves with the time of day at which the page had these rows. */
+async function reached(tab: BareTab, rows: 'first' | 'whole'): Promise<number> {
+  const late = `new Promise((_, fail) => setTimeout(fail, ${patienceMs}, 'the rows did not come'))`
+  return Number(await tab.evaluate(`Promise.race([bench.${rows}.promise, ${late}])`))
 }
 
 async function allIn(tab: BareTab): Promise<readonly Pair[]> {
