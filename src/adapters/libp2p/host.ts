@@ -110,7 +110,7 @@ async function settings(options: HostOptions): Promise<Omit<Libp2pOptions, 'serv
     connectionEncrypters: [
       joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })
     ],
-    streamMuxers: [presumingStreams(sturdyYamux(), laneProtocols.request)],
+    streamMuxers: [presumingStreams(sturdyYamux(), Object.values(laneProtocols))],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the
     // slots.
     connectionManager: {

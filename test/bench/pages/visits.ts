@@ -99,7 +99,7 @@ class User {
     const { way, site, server, pairs } = this.#stage
     // What a page sends after a pause counts as a further trip, if an answer came in that pause. So
     // a round trip is much longer than any pause for computing.
-    way.oneWayMs = 500
+    way.oneWayMs = 250
     const { tab, shownMs } = await this.#open(await this.#launch('far'), 'first')
     if (server.render !== undefined) {
       await reached(tab, 'whole')

@@ -4,8 +4,9 @@
  */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import * as today from '../../../src/entry/nodejs.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { addressOf, temporaryFolder } from '../../setup/peers.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
 import { until } from '../../setup/until.ts'
@@ -56,8 +57,14 @@ function hasHandshake(answer: Buffer): boolean {
   return message.length >= 2 && message.length === 2 + message.readUInt16BE()
 }
 
+interface Connected {
+  readonly client: today.Peer
+  /** From now on the server hears the client, and the client hears nothing. */
+  readonly sendOnly: () => void
+}
+
 /** Starts a client of today, whose link to this server carries two round trips. */
-async function afterTwoTrips(target: today.Peer): Promise<today.Peer> {
+async function afterTwoTrips(target: today.Peer): Promise<Connected> {
   const proxy = createServer().listen(0, '127.0.0.1')
   await once(proxy, 'listening')
   const { port } = proxy.address() as AddressInfo
@@ -73,15 +80,32 @@ async function afterTwoTrips(target: today.Peer): Promise<today.Peer> {
   await roundTrip(client, server, answer => answer.length >= helloBytesMin)
   // The rest of the second answer.
   server.pipe(client)
-  return starting
+  return { client: await starting, sendOnly: () => void client.pipe(server.unpipe(client)) }
 }
 
 test('two round trips after its socket opens, a new client is let in and knows all servers', async () => {
   const first = await start(today, 'replica', [])
   const second = await start(today, 'replica', [addressOf(first)])
-  const client = await afterTwoTrips(first)
+  const { client } = await afterTwoTrips(first)
   expect(client.status().connections.map(({ peer }) => peer)).toContain(first.peerId)
   expect(client.members().map(({ peerId }) => peerId)).toContain(second.peerId)
+})
+
+test('the third round trip asks for the feed of a list', async () => {
+  const server = await start(today, 'replica', [])
+  const { client, sendOnly } = await afterTwoTrips(server)
+  const received = vi.spyOn(runOf(server).ringPeer, 'receive')
+  sendOnly()
+  onTestFinished(
+    client
+      .collection('cart', { of: today.text() })
+      .live()
+      .subscribe(() => undefined)
+  )
+  const types = (): readonly string[] => received.mock.calls.map(([, { type }]) => type)
+  await until(() => types().includes('follow-list'))
+  // Another connection would have had round trips of its own.
+  expect(client.status().connections.map(({ address }) => address)).not.toContain(addressOf(server))
 })
 
 test.each([
@@ -92,4 +116,7 @@ test.each([
   const client = await start(ofClient, 'client', [addressOf(server)])
   await client.put('cart', null, 'milk')
   expect((await server.get('cart')).texts).toEqual(['milk'])
+  await server.put(['cart', 'tea'], null, 'green')
+  for await (const { entries, from } of client.watchRange('cart'))
+    if (from === 'owners' && entries.length === 1) break
 })

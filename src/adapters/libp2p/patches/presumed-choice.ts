@@ -31,10 +31,10 @@ export function presumedEncryption(components: { readonly upgrader: unknown }): 
   return {}
 }
 
-/** The same muxer; the first bytes of a stream of `protocol` leave together with the proposal. */
+/** The same muxer; the first bytes of a stream of these protocols leave with the proposal. */
 export function presumingStreams(
   create: () => StreamMuxerFactory,
-  protocol: string
+  protocols: readonly string[]
 ): () => StreamMuxerFactory {
   return () => {
     const factory = create()
@@ -45,7 +45,8 @@ export function presumingStreams(
         const createStream = muxer.createStream.bind(muxer)
         muxer.createStream = async options => {
           const stream = await createStream(options)
-          if (options?.protocol === protocol) presumeAgreement(stream, protocol)
+          const protocol = protocols.find(each => each === options?.protocol)
+          if (protocol !== undefined) presumeAgreement(stream, protocol)
           return stream
         }
         return muxer

@@ -134,7 +134,7 @@ export const optionalParts = {
     package: '@libp2p/utils',
     file: 'dist/src/abstract-message-stream.js',
     members: ['onData'],
-    purpose: 'to save two round trips of each connection'
+    purpose: 'to save three round trips of each connection'
   },
   encryptedStream: {
     package: '@libp2p/noise',
