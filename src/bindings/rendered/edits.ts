@@ -7,6 +7,7 @@ import type { Rendered } from '../../store/api/rendered.ts'
 import type { Live } from '../../support/live.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { earlyRows } from './early-rows.ts'
+import { jsonCopy } from './json-copy.ts'
 import { makeWaitingEdits, waitForPeer, waitingMax } from './waiting-edits.ts'
 
 /** `put`, `update` and `delete` of a collection with a data type. */
@@ -93,14 +94,15 @@ function earlyEdits<Value>(
   ): Promise<unknown> => {
     if (!rows.knows(id)) return later(id, undefined, each => each.update(id, change, options))
     const before = rows.get(id)
-    const after = structuredClone(change(structuredClone(before)))
-    if (after === undefined) return undefined
+    const changed = change(before && jsonCopy(before))
+    if (changed === undefined) return undefined
+    const after = jsonCopy(changed)
     const again: Change<Value> = now => (isSameData(now, before) ? after : change(now))
     return later(id, after, each => each.update(id, again, options))
   }
   return {
     put: (id, given, options) => {
-      const value = structuredClone(given)
+      const value = jsonCopy(given)
       return later(id, value, each => each.put(id, value, options))
     },
     update: update as Edits<Value>['update'],

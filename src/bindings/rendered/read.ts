@@ -11,11 +11,11 @@ import type {
   RenderedWrite
 } from '../../store/api/rendered.ts'
 import type { RangeOptions, SiblingInfo, Source } from '../../store/api/requests.ts'
-import { json } from '../../store/collections/json-codec.ts'
 import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { checkedLogin, mustGrantKey, mustGrantList, type Login } from '../http/login.ts'
 import type { HttpLogin } from '../http/options.ts'
+import { jsonCopy } from './json-copy.ts'
 
 type Readable<Value> = Pick<Collection<Value>, 'peer' | 'list' | 'decode' | 'isEncrypted'>
 
@@ -124,12 +124,11 @@ function rowsOf<Value>(
   collection: Readable<Value>,
   items: readonly { readonly id: string; readonly siblings: readonly SiblingInfo[] }[]
 ): Pick<RenderedRows<Value>, 'entries' | 'writes'> {
-  // This throws for a value that JSON would change, such as a Date. It would not hydrate.
-  const codec = json<unknown>()
   return {
     entries: items.flatMap(({ id, siblings }) => {
       const { value } = collection.decode(id, siblings)
-      return value === undefined ? [] : [{ id, value: codec.decode(codec.encode(value)) as Value }]
+      // This throws for a value that JSON would change, such as a Date. It would not hydrate.
+      return value === undefined ? [] : [{ id, value: jsonCopy(value) }]
     }),
     writes: items.map(({ id, siblings }) => [id, siblings.map(writeOf)])
   }

@@ -30,7 +30,7 @@ import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
 import type { Clearings } from './clearing.ts'
 import { isAtOwners, type Format } from './formats.ts'
-import { renderedAmong } from '../mirror/rendered-subject.ts'
+import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
 type Key = string | readonly [list: string, id: string]
@@ -166,7 +166,13 @@ export class Editor {
       if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
         await within(this.#link.clock, 0, done => (edit.onFailure = done))
       if (edit.failure !== undefined) throw edit.failure
-      const value = this.#withUnseen(format, made ?? make(siblings, isKept), siblings)
+      // Ben has deleted "3 milk", which Ann's copy still has. She adds "1 milk" to rendered rows,
+      // and a merge would make that 4. So her write neither contains that copy nor supersedes it.
+      const stale = siblings.filter(
+        each => made && shown?.isStale?.(each) && !made.base.some(({ dot }) => dot === each.dot)
+      )
+      const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
+      const value = this.#withUnseen(format, made ?? make(siblings, isKept), others)
       edit.setRequest(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // Others may have written or deleted since the change saw the value. The result lasts as long
@@ -174,8 +180,9 @@ export class Editor {
       const expiresAtMs =
         made === undefined
           ? plan.expiresAtMs
-          : (request.expiresAtMs ?? keptExpiryMs([...siblings, made.own]))
-      return { ...plan, value, isMergedByReaders: true, expiresAtMs }
+          : (request.expiresAtMs ?? keptExpiryMs([...others, made.own]))
+      const seen = leavingOut(plan.seen, stale)
+      return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs }
     }
     // `patience` says when the running peer waits for the owners (`requests/edit-basis.ts`). An
     // edit that is made already gains nothing by waiting, and a reload meanwhile would lose it.

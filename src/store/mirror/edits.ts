@@ -36,6 +36,8 @@ export interface ShownEntry {
   readonly isEditable: boolean
   /** True if the entry is not current: it is what this device had, and the owners may have more. */
   readonly isKept: boolean
+  /** See `FirstRows.staleIn`. */
+  readonly isStale: ((sibling: SiblingInfo) => boolean) | undefined
 }
 
 /** The context of an edit that the running peer has not got yet. */
@@ -114,7 +116,8 @@ export class PendingEdits {
           edit,
           isKnown: isKnown && !isAnyUnfinished,
           isEditable,
-          isKept: state?.from !== 'owners'
+          isKept: state?.from !== 'owners',
+          isStale: subject.first?.staleIn(name)
         }
       ]
     })

@@ -5,14 +5,20 @@
  */
 import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { writerOf, type RequestId } from '../../core/identifiers.ts'
-import { covers } from '../../core/versions/causal-context.ts'
+import { covers, withoutDots } from '../../core/versions/causal-context.ts'
 import { parseDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import { emptyRecord, type SupersededWrite, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  type Seen,
+  type SupersededWrite,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { boundBytes, spanRead } from '../api/first-value.ts'
 import type { Rendered, RenderedWrite } from '../api/rendered.ts'
 import type { SiblingInfo } from '../api/requests.ts'
+import { checkRequestOptions } from '../input/options.ts'
 import { isProvisional } from '../outbox/provisional.ts'
 import { siblingInfos } from '../requests/read-results.ts'
 import type { Link } from '../service/link.ts'
@@ -23,6 +29,8 @@ import type { ReceivedItem, ReceivedPatch } from './view-item.ts'
 
 /** Rows that are older than this when they reach a peer have been in a cache. */
 const freshMs = 60_000
+/** So many entries are read at a time, to find out whether an owner lags. */
+const readsAtOnce = 32
 
 const renderedSiblings = new WeakSet<SiblingInfo>()
 const mergedRows = new WeakSet<Rendered>()
@@ -39,6 +47,16 @@ export function renderedAmong(siblings: readonly SiblingInfo[]): readonly Supers
     .map(({ dot, requestId }) => ({ dot: parseDot(dot), request: requestId as RequestId }))
 }
 
+/** What a write has seen that is to leave these siblings as they are. */
+export function leavingOut(seen: Seen, siblings: readonly SiblingInfo[]): Seen {
+  if (siblings.length === 0) return seen
+  const dots = siblings.map(({ dot }) => parseDot(dot))
+  return {
+    context: withoutDots(seen.context, dots),
+    writes: seen.writes.filter(({ request }) => siblings.every(each => each.requestId !== request))
+  }
+}
+
 /** `isDataType` says that an edit of the rows can be merged with any older copy. */
 export function renderedSubject(
   link: Link,
@@ -46,7 +64,7 @@ export function renderedSubject(
   rendered: Rendered,
   isDataType: boolean
 ): Subject {
-  const first = new HandOver(link, plain.prefix, rendered, isDataType)
+  const first = new HandOver(link, plain, rendered, isDataType)
   return {
     ...plain,
     first,
@@ -56,7 +74,7 @@ export function renderedSubject(
 
 class HandOver implements FirstRows {
   readonly #link: Link
-  readonly #prefix: string
+  readonly #plain: Subject
   readonly #rendered: Rendered
   readonly #isDataType: boolean
   readonly #isOld: boolean
@@ -68,9 +86,9 @@ class HandOver implements FirstRows {
   readonly #own = new Set<string>()
   #isOver = false
 
-  constructor(link: Link, prefix: string, rendered: Rendered, isDataType: boolean) {
+  constructor(link: Link, plain: Subject, rendered: Rendered, isDataType: boolean) {
     this.#link = link
-    this.#prefix = prefix
+    this.#plain = plain
     this.#rendered = rendered
     this.#isDataType = isDataType
     this.#isOld = this.#nowMs - rendered.readAt > freshMs
@@ -95,9 +113,11 @@ class HandOver implements FirstRows {
   }
 
   isEditable(name: string): boolean {
-    // A put that is made here would be merged with the device's copy of a deleted entry.
-    const hidesCopy = !this.#writes.has(name) && this.#kept.get(name)?.siblings.some(this.#isStale)
-    return !this.#isOver && this.#isDataType && !this.#isOld && this.#has(name) && !hidesCopy
+    return !this.#isOver && this.#isDataType && !this.#isOld && this.#has(name)
+  }
+
+  staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined {
+    return !this.#isOver && this.#has(name) ? this.#isStale : undefined
   }
 
   async *merged(
@@ -121,10 +141,13 @@ class HandOver implements FirstRows {
           yield beyond
           continue
         }
-        const isOver = view.from === 'owners' || (this.#isOld && view.isEditable && view.isWhole)
+        const isCurrent = view.from === 'owners'
+        const isOver = isCurrent
+          ? this.#isOld || !(await this.#isOwnerBehind(view, signal))
+          : this.#isOld && view.isEditable && view.isWhole
         // A delete of an entry that the device never had changes no item, but moves the mark.
-        if (isOver || view.mark !== mark)
-          for (const name of [...this.#writes.keys(), ...this.#kept.keys()]) touched.add(name)
+        if (isOver || isCurrent || view.mark !== mark)
+          for (const name of this.#names) touched.add(name)
         mark = view.mark
         const names = [...touched]
         touched.clear()
@@ -145,6 +168,31 @@ class HandOver implements FirstRows {
       if (!signal.aborted) this.#noteMerged(true)
       throw error
     }
+  }
+
+  /**
+   * A list comes from one owner. If that lacks a rendered entry, it lags, or the entry has just been
+   * deleted. A quorum can tell. Its answer also reaches the watch, which then sends another patch.
+   */
+  async #isOwnerBehind({ next }: RangeState, signal: AbortSignal): Promise<boolean> {
+    const names = this.#names.filter(
+      name => next === undefined || this.#plain.order.isBefore(name, toMapKey(next))
+    )
+    const merged = await this.#mergedItems(names, signal)
+    const differs = (name: string, item: Siblings | undefined): boolean =>
+      versionOf(item) !== versionOf(this.#kept.get(name))
+    const request = checkRequestOptions(this.#link.options, 'get', { signal })
+    const reads = names
+      .filter((name, at) => differs(name, merged[at]))
+      .slice(0, readsAtOnce)
+      .map(name =>
+        this.#link.call('get', request, this.#keyOf(name), request).then(
+          found => differs(name, found),
+          // Without a quorum, the one owner's answer stands.
+          () => false
+        )
+      )
+    return (await Promise.all(reads)).includes(true)
   }
 
   #noteMerged(isOver: boolean): void {
@@ -178,7 +226,7 @@ class HandOver implements FirstRows {
         .get(name)
         ?.some(([dot]) => !this.#kept.get(name)?.siblings.some(kept => kept.dot === dot))
     )
-    const keys = differing.map(name => fromMapKey(this.#prefix + name))
+    const keys = differing.map(name => this.#keyOf(name))
     const found = keys.length === 0 ? [] : await this.#link.call('localRecords', { signal }, keys)
     const records = new Map(differing.map((name, at) => [name, found[at]]))
     return names.map(name => this.#mergedItem(name, records.get(name)))
@@ -192,9 +240,12 @@ class HandOver implements FirstRows {
     for (const { dot, requestId } of kept ?? [])
       if (isProvisional(parseDot(dot))) this.#own.add(requestId)
     const news = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
-    const isAhead = writes.length > 0 && news.length === 0
+    // An edit of the rendered writes covers them too, and leaves the older copy beside it.
+    const isLater = ({ hybridTime }: SiblingInfo): boolean =>
+      news.length === 0 && writes.some(([, , time]) => hybridTime > time)
     const staying = (kept ?? []).filter(
-      sibling => isAhead || !this.#isStale(sibling) || writes.some(([dot]) => dot === sibling.dot)
+      sibling =>
+        isLater(sibling) || !this.#isStale(sibling) || writes.some(([dot]) => dot === sibling.dot)
     )
     const added = news.filter(
       ([, requestId, , expiresAt]) =>
@@ -218,7 +269,17 @@ class HandOver implements FirstRows {
 
   /** True for a write that the server would have rendered, had nothing superseded it. */
   readonly #isStale = (sibling: SiblingInfo): boolean =>
-    sibling.wallTimeMs < this.#rendered.readAt && !this.#own.has(sibling.requestId)
+    sibling.wallTimeMs < this.#rendered.readAt &&
+    !this.#own.has(sibling.requestId) &&
+    !isProvisional(parseDot(sibling.dot))
+
+  get #names(): readonly string[] {
+    return [...new Set([...this.#writes.keys(), ...this.#kept.keys()])]
+  }
+
+  #keyOf(name: string): Uint8Array {
+    return fromMapKey(this.#plain.prefix + name)
+  }
 
   #has(name: string): boolean {
     return name >= this.#span.from && name < this.#span.to
@@ -227,6 +288,14 @@ class HandOver implements FirstRows {
   get #nowMs(): number {
     return this.#link.clock.wallMs() - this.#link.clockLeadMs
   }
+}
+
+type Siblings = Pick<ReceivedItem, 'siblings'>
+
+/** Names the values of an item. An item without any is like none. */
+function versionOf(item: Siblings | undefined): string {
+  const dots = item?.siblings.flatMap(({ dot, value }) => (value === undefined ? [] : dot)) ?? []
+  return dots.toSorted().join()
 }
 
 function siblingOf([dot, requestId, hybridTime, expiresAt, bytes]: RenderedWrite): SiblingInfo {

@@ -4,6 +4,7 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listPrefix } from '../../core/ring/two-part-key.ts'
+import type { SiblingInfo } from '../api/requests.ts'
 import type { CheckedRange } from '../input/options.ts'
 import type { Link } from '../service/link.ts'
 import { received, type ReceivedItem, type ReceivedPatch } from './view-item.ts'
@@ -19,6 +20,8 @@ export interface FirstRows {
   readonly state: RangeState
   /** True if an edit may be made to what is shown of an item, though that is not current. */
   isEditable(name: string): boolean
+  /** Picks the writes of the device's copy that these rows hide; `undefined` if they hide none. */
+  staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined
 }
 
 export interface Subject {

@@ -11,15 +11,17 @@ import {
   renderedEntries,
   renderedEntry,
   renderedScript,
+  type Edits,
   type RenderedEntriesOptions
 } from '../../../src/entry/rendered.ts'
 import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
+import { prng } from '../../../src/core/prng.ts'
 import type { LiveEntries } from '../../../src/store/api/collections.ts'
 import { usersOfPeers } from '../../../src/store/api/first-value.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { Live } from '../../../src/support/live.ts'
-import { ada } from '../../setup/cast.ts'
-import { long } from '../../setup/sample.ts'
+import { ada, ben } from '../../setup/cast.ts'
+import { long, sample } from '../../setup/sample.ts'
 import { guardedCluster, own } from '../scenarios/authority.ts'
 import { adding, cartsOf, twoTabs } from '../scenarios/two-tabs.ts'
 
@@ -48,8 +50,8 @@ function screensOf<State>(live: Live<State>, draw: (state: State) => string): re
 }
 
 /** A server with the tasks a, b and c, and a device that has read nothing yet. */
-async function scene(grant = 'tasks') {
-  const cluster = await guardedCluster(1)
+async function scene(grant = 'tasks', servers = 1) {
+  const cluster = await guardedCluster(servers)
   const clock = new PeerClock(cluster.time, 0)
   vi.spyOn(Date, 'now').mockImplementation(() => clock.wallMs())
   const device = await cluster.client(own(grant))
@@ -67,6 +69,7 @@ async function scene(grant = 'tasks') {
     cluster,
     peer,
     device,
+    on,
     atServer,
     atDevice,
     tasks: tasksOf(peer),
@@ -221,6 +224,31 @@ describe('a live value with rendered rows', () => {
     expect(screens).toEqual(['b', 'b c'])
   })
 
+  test.each([0, 1, 2])('does not go back if server %i of three lags', async index => {
+    const { tasks, cluster, on, device } = await scene('tasks', 3)
+    const lagging = cluster.peers[index]
+    cluster.withholds = ({ to }, from) => to === lagging && from !== device
+    const initial = await on(lagging === ada ? ben : ada)(async it => {
+      await Promise.all([it.update('a', vote), it.delete('b'), it.put('d', task('d'))])
+      return renderedEntries(it, login)
+    })
+    cluster.withholds = () => false
+    const list = tasks.live({ initial })
+    const screens = screensOf(list, textOf)
+    await cluster.run(1000)
+    expect(list.snapshot().from).toBe('owners')
+    await cluster.run(20_000)
+    expect(screens).toEqual(['a+ c d'])
+  })
+
+  test('goes on with the owners if its limit is below that of the rows', async () => {
+    const { render, tasks, cluster } = await scene()
+    const list = tasks.live({ initial: await render(), limit: 2 })
+    const screens = screensOf(list, textOf)
+    await cluster.run(1000)
+    expect([screens.at(-1), list.snapshot().from]).toEqual(['a b', 'owners'])
+  })
+
   test('takes them off the screen for good when the grant has gone', async () => {
     const { render, tasks, cluster } = await scene('other')
     const screens = screensOf(tasks.live({ initial: await render() }), textOf)
@@ -272,6 +300,53 @@ describe('edits before the page has a peer', () => {
     expect(change).toHaveBeenCalledTimes(4)
   })
 
+  test.each(['online', 'offline'])(
+    "do not bring back the device's copy of a deleted entry, %s",
+    async link => {
+      const { render, peer, offline, visit, atServer, atDevice } = await scene()
+      await atServer(it => Promise.all(['a', 'a', 'b', 'b'].map(id => it.update(id, vote))))
+      await visit()
+      await offline(link === 'offline')
+      await atServer(it => Promise.all([it.delete('a'), it.delete('b')]))
+      await atServer(it => it.put('a', task('A')))
+      const list = liveRendered(await render(), tasksOf)
+      const calls = [list.update('a', vote), list.put('b', task('B'))]
+      const screens = screensOf(list, textOf)
+      list.follow(peer)
+      await atDevice(() => Promise.all(calls))
+      await atDevice(() => list.update('a', vote))
+      await offline(false)
+      expect(textOf(await atServer(it => it.entries()))).toBe('A++ B c')
+      expect(screens).toEqual(['A+ B c', 'A++ B c'])
+    }
+  )
+
+  test('do not replace a write of the device that the back end has missed', async () => {
+    const { render, peer, offline, visit, atServer, atDevice } = await scene()
+    const rows = await render()
+    await visit(() => atDevice(it => it.update('a', vote)))
+    await offline(true)
+    const list = liveRendered({ ...rows, readAt: Date.now() }, tasksOf)
+    const voting = list.update('a', vote)
+    const screens = screensOf(list, textOf)
+    list.follow(peer)
+    await atDevice(() => voting)
+    await offline(false)
+    expect(textOf(await atServer(it => it.entries()))).toBe('a++ b c')
+    expect(screens).toEqual(['a+ b c', 'a++ b c'])
+  })
+
+  test('take the proxies in which Svelte and Vue keep their state', async () => {
+    const { render, peer, atServer, atDevice } = await scene()
+    const list = liveRendered(await render(), tasksOf)
+    const form = new Proxy({ title: 'new', votes: 0 }, {})
+    const calls = Promise.all([list.put('d', form), list.update('a', () => form)])
+    form.title = ''
+    list.follow(peer)
+    await atDevice(() => calls)
+    expect(textOf(await atServer(it => it.entries()))).toBe('new b c new')
+  })
+
   test('are bounded, and all within the bound are written', long, async () => {
     const { render, peer, atServer, atDevice } = await scene()
     const list = liveRendered(await render(), tasksOf)
@@ -318,6 +393,69 @@ describe('edits before the page has a peer', () => {
     ])
   })
 })
+
+test.each(Array.from({ length: sample(48) }, (_, seed) => seed))(
+  'no screen goes back, and each edit counts once: seed %i',
+  async seed => {
+    const { render, peer, offline, visit, atServer, atDevice, cluster } = await scene()
+    const random = prng(seed)
+    const ids = ['a', 'b', 'c', 'd', 'e', 'f']
+    const some = (among: readonly string[]) => among.filter(() => random.below(2) === 0)
+    const model = new Map(['a', 'b', 'c'].map(id => [id, task(id)]))
+    const expected = (): string => ids.map(id => lineOf(model.get(id))).join()
+    const draw = ({ entries }: Pick<LiveEntries<Task>, 'entries'>): string =>
+      ids.map(id => lineOf(entries.find(entry => entry.id === id)?.value)).join()
+    let puts = 0
+    const edit = (tasks: Edits<Task>, id: string, mayDelete = true): Promise<unknown> => {
+      const old = model.get(id)
+      if (old !== undefined && mayDelete && random.below(3) === 0) {
+        model.delete(id)
+        return tasks.delete(id)
+      }
+      const value = vote(old) ?? task(`${id}${++puts}`)
+      model.set(id, value)
+      return old === undefined ? tasks.put(id, value) : tasks.update(id, vote)
+    }
+    const othersEdit = async (among: readonly string[], mayDelete = true): Promise<void> => {
+      for (const id of some([...among, ...among])) await atServer(it => edit(it, id, mayDelete))
+    }
+
+    await othersEdit(ids)
+    const olderPage = random.below(3) === 0 ? await render() : undefined
+    const hasCopy = olderPage !== undefined || random.below(4) > 0
+    if (hasCopy) await visit(() => othersEdit(ids))
+    await offline(true)
+    const unsent = hasCopy ? some(ids) : []
+    const shared = unsent.filter(id => model.has(id))
+    const untouched = ids.filter(id => !unsent.includes(id))
+    for (const id of unsent) await atDevice(it => edit(it, id))
+    if (olderPage === undefined) {
+      await othersEdit(untouched)
+      // Only votes are concurrent, so that the model needs no rule for conflicts.
+      await othersEdit(
+        shared.filter(id => model.has(id)),
+        false
+      )
+    }
+
+    const list = liveRendered(olderPage ?? (await render()), tasksOf)
+    const early = olderPage ? [] : some([...untouched, ...untouched]).map(id => edit(list, id))
+    const screens = screensOf(list, draw)
+    const wanted = [...new Set([screens[0], expected()])]
+    if (random.below(2) === 0) peer.cutNetwork(false)
+    list.follow(peer)
+    await atDevice(() => Promise.all(early))
+    for (const id of some(untouched)) {
+      await atDevice(() => edit(list, id))
+      wanted.push(expected())
+    }
+    await offline(false)
+    await cluster.run(10_000)
+    expect(draw(await atServer(it => it.entries()))).toBe(expected())
+    expect(screens).toEqual(wanted)
+    expect(list.snapshot().from).toBe('owners')
+  }
+)
 
 test(
   'useEntry hydrates, keeps an early edit, and shows the rendered entry no second time',

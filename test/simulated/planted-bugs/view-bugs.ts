@@ -6,8 +6,25 @@ const onDisk = 'nodejs/store/kept-copies.test.ts'
 
 const keepingOffline = 'simulated/scenarios/keeping-offline.test.ts'
 const wholeLists = 'simulated/scenarios/whole-lists.test.ts'
+const rendered = 'simulated/bindings/rendered.test.ts'
 
 export const viewBugs: readonly PlantedBug[] = [
+  {
+    name: 'rendered-write-outranks-delete',
+    breaks: 'an entry that was deleted offline is back among the rendered rows',
+    file: 'store/mirror/rendered-subject.ts',
+    find: '!covers(record.context, parseDot(dot))',
+    replace: '!covers(emptyRecord.context, parseDot(dot))',
+    foundBy: rendered
+  },
+  {
+    name: 'rendered-edit-replaces-copy',
+    breaks: 'an edit of rendered rows erases a write that the back end had missed',
+    file: 'store/collections/editor.ts',
+    find: 'leavingOut(plan.seen, stale)',
+    replace: 'leavingOut(plan.seen, [])',
+    foundBy: rendered
+  },
   {
     name: 'new-item-outdates-nothing',
     breaks: 'offline, a list with a hole before its newest item is called whole',
