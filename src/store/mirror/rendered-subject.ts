@@ -113,7 +113,7 @@ class HandOver implements FirstRows {
   }
 
   isEditable(name: string): boolean {
-    return !this.#isOver && this.#isDataType && !this.#isOld && this.#has(name)
+    return !this.#isOver && this.#isDataType && this.#has(name)
   }
 
   staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined {
@@ -141,12 +141,9 @@ class HandOver implements FirstRows {
           yield beyond
           continue
         }
-        const isCurrent = view.from === 'owners'
-        const isOver = isCurrent
-          ? this.#isOld || !(await this.#isOwnerBehind(view, signal))
-          : this.#isOld && view.isEditable && view.isWhole
+        const isOver = await this.#givesWayTo(view, signal)
         // A delete of an entry that the device never had changes no item, but moves the mark.
-        if (isOver || isCurrent || view.mark !== mark)
+        if (isOver || view.from === 'owners' || view.mark !== mark)
           for (const name of this.#names) touched.add(name)
         mark = view.mark
         const names = [...touched]
@@ -168,6 +165,12 @@ class HandOver implements FirstRows {
       if (!signal.aborted) this.#noteMerged(true)
       throw error
     }
+  }
+
+  async #givesWayTo(view: RangeState, signal: AbortSignal): Promise<boolean> {
+    return view.from === 'owners'
+      ? !(await this.#isOwnerBehind(view, signal))
+      : this.#isOld && view.isEditable && view.isWhole
   }
 
   /**

@@ -336,6 +336,19 @@ describe('edits before the page has a peer', () => {
     expect(screens).toEqual(['a+ b c', 'a++ b c'])
   })
 
+  test.each(['online', 'offline'])('are kept if the peer takes a minute, %s', async link => {
+    const { render, peer, offline, atServer, atDevice, cluster } = await scene()
+    const list = liveRendered(await render(), tasksOf)
+    const voting = list.update('a', vote)
+    const screens = screensOf(list, textOf)
+    await cluster.run(60_000)
+    await offline(link === 'offline')
+    list.follow(peer)
+    await atDevice(() => voting)
+    await offline(false)
+    expect([...screens, textOf(await atServer(it => it.entries()))]).toEqual(['a+ b c', 'a+ b c'])
+  })
+
   test('take the proxies in which Svelte and Vue keep their state', async () => {
     const { render, peer, atServer, atDevice } = await scene()
     const list = liveRendered(await render(), tasksOf)
