@@ -182,3 +182,11 @@ test('the messages in wire.proto match the message table', () => {
   const text = readText(protoFile)
   expect(text, 'run npm run tables').toBe(withMessages(text))
 })
+
+test('nginx and Caddy send the same security policy', () => {
+  const [nginx, caddy] = ['nginx.conf', 'Caddyfile'].map(file =>
+    matchesIn(readText(`src/cli/deploy/${file}`), /Content-Security-Policy "(.+)"/g)
+  )
+  expect(nginx).toHaveLength(1)
+  expect(caddy).toEqual(nginx)
+})

@@ -80,7 +80,7 @@ export interface DeviceCalls {
    *
    * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
    * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it
-   * was refused. `details.writes`, `actions`, `files` and `documents` count each kind that has any.
+   * was refused. `details.writes`, `actions`, `files` and `documents` count each kind that has any
    *
    * @example await peer.forget({ force: true })
    */
