@@ -18,6 +18,10 @@ const programs: Readonly<Record<string, string>> = {
 if [ -e down ]; then echo 'ssh: No route to host' >&2; exit 255; fi
 if [ "$*" = 'sh -e' ]; then ${moved} | sh -e; else sh -c "$(echo "$*" | ${moved})"; fi`,
   scp: String.raw`cp $(echo "$*" | sed -E "s#root@([0-9.]+):#$MACHINES/\1#")`,
+  // All servers install the same tarball, so only the first one runs `npm install --prefix`.
+  npm: `PATH="\${PATH#*:}"; first="$MACHINES/../first-install"
+[ "$1 $2" = 'install --prefix' ] || exec npm "$@"
+if [ -d "$first" ]; then cp -al "$first" "$3"; else npm "$@"; cp -al "$3" "$first"; fi`,
   systemctl: 'echo "$*" >> "$ROOT/systemctl.log"',
   useradd: 'true'
 }

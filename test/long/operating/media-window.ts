@@ -72,7 +72,9 @@ export class MediaWindow extends TaskWindow {
 
   async #addWith(title: string, mimeType: string, buffer: Buffer): Promise<void> {
     await this.add(title)
-    await this.task(title).getByLabel('Photo').setInputFiles({ name: title, mimeType, buffer })
+    await this.task(title)
+      .locator('[type=file]:enabled')
+      .setInputFiles({ name: title, mimeType, buffer })
     await this.task(title).getByRole('figure').waitFor()
   }
 }

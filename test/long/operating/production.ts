@@ -3,7 +3,10 @@
  * page's own commands and files, a real proxy with TLS, MinIO and Chromium. For Linux, as root.
  */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { chmodSync, globSync, mkdtempSync, rmSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { chromium, type BrowserContextOptions } from 'playwright'
@@ -50,6 +53,7 @@ async function goThrough(proxy: ProxyName): Promise<void> {
     await operator.install()
     const [ada, ben] = [await logIn(operator, 'ada'), await logIn(operator, 'ben')]
     await share(ada, ben)
+    await rowsAreRendered(operator)
     await onlyPasswordsLogIn(ada)
     await policyAllowsNoMore(ada, minio.options.bucketUrl)
     await deployVoiceNotes(operator, ada, ben)
@@ -59,7 +63,7 @@ async function goThrough(proxy: ProxyName): Promise<void> {
     await restore(operator, ada)
     await moveToS3(operator, ada)
     await leave(ada)
-    console.log('  no page has thrown, and the security policy has blocked nothing of the app')
+    console.log('  no page has thrown, and the security policy has blocked nothing else of the app')
   } catch (error) {
     for (const [name, { output }] of operator.machines.units)
       console.log(`${name}:\n${output.slice(-3000)}`)
@@ -99,6 +103,14 @@ async function share(ada: MediaWindow, ben: MediaWindow): Promise<void> {
   console.log('  two users log in, and share a task, a photo of 10 MB and an action')
 }
 
+async function rowsAreRendered(operator: Operator): Promise<void> {
+  const reader = await logIn(operator, 'ada', { javaScriptEnabled: false })
+  await reader.task('Buy tea').getByText('taken by ben').waitFor()
+  assert.equal((await reader.page.reload())?.headers()['cache-control'], 'private, no-store')
+  await leave(reader)
+  console.log('  a browser without scripts shows the rendered rows, which no cache may keep')
+}
+
 async function onlyPasswordsLogIn(ada: MediaWindow): Promise<void> {
   const session = await ada.page.evaluate(async () => {
     await fetch('/login/ben')
@@ -106,10 +118,20 @@ async function onlyPasswordsLogIn(ada: MediaWindow): Promise<void> {
     return (await fetch('/api/mesh', { headers: { 'x-login': 'ben' } })).text()
   })
   assert.match(session, /"user":"ada"/)
-  const stranger = await browser.newPage({ httpCredentials: { username: 'ada', password: 'no' } })
-  for (const path of ['', 'api/mesh'])
-    assert.equal((await stranger.goto(url + path))?.status(), 401)
-  await stranger.close()
+  // Chromium hides the status of an error without a body.
+  const site = {
+    host: web,
+    port: httpsPort,
+    servername: 'tasks.example',
+    rejectUnauthorized: false
+  }
+  const stranger = { auth: 'ada:wrong', headers: { host: new URL(url).host, 'x-login': 'ada' } }
+  for (const path of ['/', '/api/mesh']) {
+    const [answer] = (await once(get({ ...site, ...stranger, path }), 'response')) as [
+      IncomingMessage
+    ]
+    assert.equal(answer.resume().statusCode, 401)
+  }
   console.log('  neither a wrong password, the sample login nor a header of the page logs in')
 }
 
@@ -219,13 +241,18 @@ async function restore(operator: Operator, ada: MediaWindow): Promise<void> {
 
 async function moveToS3(operator: Operator, ada: MediaWindow): Promise<void> {
   await operator.moveToS3()
-  await ada.takesNewVersion()
+  // Her open tab still has the policy without the bucket, so its photo must wait.
+  assert.equal(ada.complaints.join('\n'), '')
   await ada.addWithPhoto('Mend the roof')
+  await poll('the old policy blocks the bucket', () => ada.complaints.length > 0)
+  await ada.takesNewVersion()
+  for (const complaint of ada.complaints.splice(0))
+    assert.match(complaint, /http:\/\/127\.0\.0\.1:/)
   const ben = await logIn(operator, 'ben')
   for (const title of ['Buy tea', 'Mend the roof']) await ben.seesPhotoOf(title)
   await ben.hears('Bake a cake')
   const listing = await operator.askBucket('?list-type=2')
   assert.equal(listing.split(`<Size>${photoBytes}</Size>`).length - 1, 3)
   await leave(ben)
-  console.log('  after a move to S3, the bucket serves the old files and takes a photo of 10 MB')
+  console.log('  S3 serves the old files, and gets the photo of 10 MB that an old tab had to keep')
 }
