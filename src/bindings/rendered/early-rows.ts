@@ -6,7 +6,7 @@ import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import { cell, type Cell, type Live } from '../../support/live.ts'
 import { utf8 } from '../../support/text.ts'
 import { following } from '../parts/work.ts'
-import { isUserGone, pageLogins } from './page-logins.ts'
+import { isUserGone, pageLogins, renderedUsers } from './page-logins.ts'
 
 const all = /* @__PURE__ */ new WeakMap<Rendered, unknown>()
 
@@ -26,6 +26,7 @@ class EarlyRows<Value> {
   #entries: Rendered<Value>['entries']
 
   constructor(rendered: Rendered<Value>) {
+    renderedUsers.set(rendered.cluster, rendered.user)
     this.#rendered = rendered
     this.#entries = rendered.entries
     this.#edited = cell(firstValue(rendered))

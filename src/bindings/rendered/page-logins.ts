@@ -7,7 +7,11 @@ export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__P
   ReadonlyMap<string, string | undefined>
 >(new Map())
 
+/** By cluster, the user of the rendered rows that this page shows, until a session knows better. */
+export const renderedUsers: Map<string, RenderedRows['user']> = /* @__PURE__ */ new Map()
+
 export function noteLogin(cluster: string, user: string | undefined): void {
+  renderedUsers.delete(cluster)
   pageLogins.set(new Map(pageLogins.snapshot()).set(cluster, user))
 }
 

@@ -1,5 +1,6 @@
 /** Finds out who is logged in, by the app server's word or else by the browser's memory. */
 import { StoreError } from '../../core/errors.ts'
+import { renderedUsers } from '../rendered/page-logins.ts'
 import { AppServer, type Account } from './app-server.ts'
 import { LoginMemory, type Remembered } from './login-memory.ts'
 import type { SessionOptions } from './types.ts'
@@ -10,11 +11,13 @@ const answerMs = { remembered: 2000, needed: 30_000 } as const
 export class Login {
   readonly server: AppServer
   readonly memory: LoginMemory
+  readonly #cluster: string
   readonly #logOut: SessionOptions['logOut']
 
   constructor(options: SessionOptions) {
     this.server = new AppServer(options)
     this.memory = new LoginMemory(options.cluster)
+    this.#cluster = options.cluster
     this.#logOut = options.logOut
   }
 
@@ -26,11 +29,12 @@ export class Login {
   async account(): Promise<Account | undefined> {
     const { memory, server } = this
     const before = memory.read()
+    // A page that was rendered for Ben must not open Ada's data because an answer is slow.
+    const isRemembered =
+      before.login === 'active' && before.user === (renderedUsers.get(this.#cluster) ?? before.user)
     let account: Account | undefined
     try {
-      account = await server.account(
-        before.login === 'active' ? answerMs.remembered : answerMs.needed
-      )
+      account = await server.account(isRemembered ? answerMs.remembered : answerMs.needed)
     } catch (error) {
       const remembered = memory.read()
       if (remembered.login === 'active') return remembered

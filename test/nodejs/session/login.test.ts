@@ -1,6 +1,7 @@
 /** A page's login, against the real handler. Answers come late, or not at all. */
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { earlyRows } from '../../../src/bindings/rendered/early-rows.ts'
 import { PageSession } from '../../../src/bindings/session/page-session.ts'
 import { openSessionOn, type Openers } from '../../../src/bindings/session/session.ts'
 import type { Session, SessionOptions } from '../../../src/bindings/session/types.ts'
@@ -207,4 +208,21 @@ test('a closed session does not say that its unsent file is on the server', asyn
   await when(session.sync(), sync => sync === 'waiting for the network')
   await session.close()
   expect(session.sync().snapshot()).toBe('waiting for the network')
+})
+
+test('on a slow link, a page that was rendered for Ben does not open as the remembered Ada', async () => {
+  const { cluster, state, open } = await browser()
+  await (await open())?.close()
+  const timeouts = vi.spyOn(AbortSignal, 'timeout')
+  const answerAfterMs = 5000
+  state.network = (request, answer) =>
+    isTicket(request) || (timeouts.mock.lastCall?.[0] ?? 0) > answerAfterMs
+      ? answer()
+      : offline(request, answer)
+  const remembered = await open()
+  expect(remembered?.user).toBe('ada')
+  await remembered?.close()
+  state.user = 'ben'
+  earlyRows({ cluster, user: 'ben', list: 'notes', id: 'a', readAt: 0, entries: [], writes: [] })
+  expect((await open())?.user).toBe('ben')
 })
