@@ -1,4 +1,5 @@
-. ./machines.sh
+# cron starts in another folder.
+cd "$(dirname "$0")" && . ./machines.sh || exit
 folder=backups/$(date +%F)
 mkdir -p -m 700 $folder || exit
 failed=
