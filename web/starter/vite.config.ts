@@ -1,4 +1,4 @@
-/** Builds the page and its service worker into `dist/`. */
+/** Builds the page and its service worker into `dist/page/`, which anybody may read. */
 import { globSync, statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
 import react from '@vitejs/plugin-react'
@@ -43,7 +43,7 @@ export default defineConfig({
   server: { port: Number(process.env['PORT'] ?? 5173), strictPort: true, fs: { allow: ['.'] } },
   preview: { port: Number(process.env['PORT'] ?? 4173) },
   build: {
-    outDir: '../dist',
+    outDir: '../dist/page',
     emptyOutDir: true,
     chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
     rolldownOptions: {
