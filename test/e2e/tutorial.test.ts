@@ -3,7 +3,15 @@
  * steps, so each needs those before it.
  */
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -88,6 +96,15 @@ test('two windows share tasks and photos', async () => {
   await ada.seesPhoto()
   await ada.sees('on the server')
   expect(server?.output).not.toMatch(/dependency scan|^\s+at /m)
+})
+
+test('a user removes the photo of another, and the server deletes it', async () => {
+  const stored = (): string[] => globSync('data/uploads/ben/tasks/*', { cwd: app })
+  expect(stored()).toHaveLength(1)
+  await ada.press('Buy tea', 'Remove photo')
+  await poll('the delete', () => stored().length === 0)
+  await ben.page.getByRole('figure').waitFor({ state: 'detached' })
+  await ada.sees('on the server')
 })
 
 test('an edit of a component is shown without a reload', async () => {
@@ -230,6 +247,12 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
   expect(ada.complaints).toEqual([])
 })
 
+test('the bundle of the app server is not served', async () => {
+  const response = await fetch(`http://localhost:${previewPort}/server/render.js`)
+  expect(readFileSync(join(app, 'dist/server/render.js'), 'utf8')).toContain('renderToString')
+  expect(await response.text()).not.toContain('renderToString')
+})
+
 test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
@@ -296,6 +319,36 @@ test('signing out without the server asks first, and ends the login at the next 
   await ada.sees('Sample login')
   expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
   expect((await page.request.get(`http://localhost:${previewPort}/api/mesh`)).status()).toBe(401)
+})
+
+test('the login of docs/guides/passwords.md leads to the rows, without scripts', async () => {
+  await server?.stop()
+  const [code, command] = stepsOf('docs/guides/passwords.md') as [Step, Step]
+  writeFileSync(join(app, code.file), code.text)
+  await serve(`${command.text.trim()} --preview`, app, previewPort)
+  const built = `http://localhost:${previewPort}`
+  const visitor = new TaskWindow(await browser.newPage({ javaScriptEnabled: false }))
+  const { page } = visitor
+  async function enter(name: string, password: string): Promise<void> {
+    await page.getByLabel('Name').fill('ada')
+    await page.getByLabel('Password').fill(password)
+    await page.getByRole('button', { name }).click()
+  }
+  await page.goto(built)
+  await page.locator('noscript a').click()
+  await enter('Sign up', 'green tea')
+  await visitor.seesDone('Bake a cake')
+
+  const cookies = await page.context().cookies()
+  await page.goto(`${built}/logout`)
+  await page.context().addCookies(cookies)
+  await enter('Sign up', 'black tea')
+  await visitor.sees('That name is taken.')
+  await enter('Log in', 'black tea')
+  await visitor.sees('Wrong name or password.')
+  expect((await page.request.get(`${built}/api/mesh`)).status()).toBe(401)
+  await enter('Log in', 'green tea')
+  await visitor.seesDone('Bake a cake')
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {

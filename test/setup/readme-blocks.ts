@@ -33,7 +33,7 @@ export interface Block {
  */
 export function readmeBlocks(): readonly Block[] {
   // The code of these belongs to the starter, and each has a test that follows it there.
-  const followed = ['docs/tutorial.md', 'docs/going-to-production.md']
+  const followed = ['docs/tutorial.md', 'docs/going-to-production.md', 'docs/guides/passwords.md']
   return pages
     .filter(page => !followed.includes(page))
     .flatMap(page =>

@@ -32,6 +32,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   ],
   Users: [
     ['Logins and sessions', 'docs/guides/sessions.md'],
+    ['A login with passwords', 'docs/guides/passwords.md'],
     ['Users and tickets', 'docs/guides/users-and-tickets.md'],
     ['Sharing and quotas', 'docs/guides/sharing.md'],
     ['Signing out', 'docs/guides/backups-and-sign-out.md']

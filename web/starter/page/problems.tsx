@@ -43,6 +43,7 @@ function isPartlyDone(problem: SessionProblem) {
 
 async function dismiss(problem: SessionProblem) {
   const warning = 'This device has the only copy of the photo. Delete it?'
+  const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
   // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
-  if (problem.kind !== 'file' || confirm(warning)) await problem.discard()
+  if (!isOnlyCopy || confirm(warning)) await problem.discard()
 }

@@ -22,6 +22,12 @@ export function TaskRow({ session, tasks, id, task, taker }: Props) {
   const attach = async (file?: File) =>
     file && files && edit({ photo: await files.add('tasks', file) })
 
+  async function removePhoto() {
+    // A delete is final, so it comes after the edit, which may fail.
+    await edit({ photo: null })
+    if (task.photo) await files?.delete(task.photo)
+  }
+
   return (
     <li>
       <input
@@ -51,6 +57,11 @@ export function TaskRow({ session, tasks, id, task, taker }: Props) {
           onChange={event => attach(event.target.files?.[0])}
         />
       </label>
+      {task.photo && (
+        <button disabled={!files} onClick={removePhoto}>
+          Remove photo
+        </button>
+      )}
       <button onClick={() => tasks.delete(id)}>Delete</button>
       {task.photo && (
         <figure>{photo.url ? <img src={photo.url} alt={task.title} /> : photo.state}</figure>

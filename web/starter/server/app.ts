@@ -26,6 +26,7 @@ export function startApp(peer: Peer, key: string, login: Login, uploadFolder: st
   const files = filesHandler({
     storage: folderStorage(uploadFolder),
     fileBytesMax: 20_000_000,
+    mayDelete: 'writers', // and not only the user who has added the file
     login: sessions.login
   })
   const routes = express()

@@ -34,11 +34,13 @@ const logger = createLogger()
 const { error: logError } = logger
 logger.error = (text, options) => void (text.includes('ws proxy') || logError(text, options))
 
+const loginFile = process.argv.includes('--own-login') ? 'login.ts' : 'sample-login.ts'
+
 /** Reads the app server's code anew. The port stays open meanwhile, so pages can reload. */
 async function loadApp() {
   const app = await runnerImport<typeof import('./app.ts')>('./server/app.ts')
-  const login = await runnerImport<typeof import('./sample-login.ts')>('./server/sample-login.ts')
-  return app.module.startApp(peer, key, login.module.sampleLogin, 'data/uploads')
+  const login = await runnerImport<typeof import('./login.ts')>(`./server/${loginFile}`)
+  return app.module.startApp(peer, key, login.module.createLogin(), 'data/uploads')
 }
 
 let app = await loadApp()

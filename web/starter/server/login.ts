@@ -4,6 +4,6 @@ import type { Login } from './app.ts'
 export function createLogin(): Login {
   throw new Error(
     'There is no login yet. Write server/login.ts, as ' +
-      'node_modules/dynamesh/docs/going-to-production.md shows.'
+      'node_modules/dynamesh/docs/guides/passwords.md shows.'
   )
 }

@@ -16,7 +16,7 @@ const isLocal = ({ socket, headers }: Request): boolean =>
   ['127.0.0.1', '::1', '::ffff:127.0.0.1'].includes(socket.remoteAddress ?? '') &&
   !Object.keys(headers).some(name => /forwarded|real-ip/.test(name))
 
-export const sampleLogin: Login = {
+export const createLogin = (): Login => ({
   routes: Router()
     .use((request, response, next) => {
       if (isLocal(request)) next()
@@ -29,4 +29,4 @@ export const sampleLogin: Login = {
     .get('/logout', (_request, response) => response.clearCookie('sample-user').redirect('/login')),
   userOf: request =>
     users.find(user => request.get('cookie')?.split('; ').includes(`sample-user=${user}`))
-}
+})
