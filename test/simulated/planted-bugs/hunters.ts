@@ -1,6 +1,8 @@
 /** Searches for one planted bug in a child process, with a timeout for each seed. */
 import { fork, spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withoutLongTests } from '../../setup/sample.ts'
@@ -38,8 +40,14 @@ export class Control {
     this.#planting = planting
   }
 
-  passesTest(test: string): Promise<boolean> {
-    return this.#once(test, async () => (await exitCodeOf(this.#planting, test)) === 0)
+  /** Without a title, the whole file must pass. */
+  passesTest(file: string, title: string | undefined): Promise<boolean> {
+    return this.#once(title === undefined ? file : `${file}: ${title}`, async () => {
+      // A test may need those before it, so the whole file has the last word.
+      const isGoodAlone =
+        title !== undefined && (await runTests(this.#planting, file, title)).isGood
+      return isGoodAlone || (await runTests(this.#planting, file)).isGood
+    })
   }
 
   passesSeed(seed: number, kind: RunKind): Promise<boolean> {
@@ -66,19 +74,32 @@ export async function isFoundBy(
   test: string,
   control: Control
 ): Promise<boolean> {
-  return (await control.passesTest(test)) && (await exitCodeOf(planting, test)) === 1
+  const { exitCode, failedTitle } = await runTests(planting, test)
+  return exitCode === 1 && control.passesTest(test, failedTitle)
 }
 
 /** A file that is not there fails too, so it never passes the control. */
-async function exitCodeOf({ folder, env }: Planting, test: string): Promise<unknown> {
+async function runTests({ folder, env }: Planting, test: string, title?: string) {
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs')
-  const flags = ['--bail', '1', withoutLongTests]
+  const reportFile = join(folder, `report-${randomUUID()}.json`)
+  const flags = ['--bail', '1', withoutLongTests, '--reporter=json', `--outputFile=${reportFile}`]
+  if (title !== undefined) flags.push('-t', `${title.replaceAll(/[^\w ]/g, '.')}$`)
   const child = spawn(process.execPath, [vitest, 'run', ...flags, join('test', test)], {
     cwd: folder,
     env,
     stdio: 'ignore'
   })
-  return (await once(child, 'exit'))[0]
+  const exitCode: unknown = (await once(child, 'exit'))[0]
+  const text = await readFile(reportFile, 'utf8').catch(() => '{}')
+  const { testResults = [] } = JSON.parse(text) as {
+    testResults?: { assertionResults: { status: string; title: string }[] }[]
+  }
+  const results = testResults.flatMap(file => file.assertionResults)
+  return {
+    exitCode,
+    isGood: exitCode === 0 && results.some(({ status }) => status === 'passed'),
+    failedTitle: results.find(({ status }) => status === 'failed')?.title
+  }
 }
 
 /**

@@ -105,7 +105,7 @@ describe('what counts as a catch', { timeout: timeoutMs }, () => {
     expect(await isFoundBy(planting, 'unit/finding.test.ts', control)).toBe(true)
     expect(await isFoundBy(planting, 'unit/broken.test.ts', control)).toBe(false)
     expect(await isFoundBy(planting, 'unit/missing.test.ts', control)).toBe(false)
-    expect(control.failures).toEqual(['unit/broken.test.ts', 'unit/missing.test.ts'])
+    expect(control.failures).toEqual(['unit/broken.test.ts: it', 'unit/missing.test.ts'])
   })
 
   test('a seed counts only if it passes without the bug, and the named check fails', async () => {
