@@ -97,7 +97,7 @@ describe('links', () => {
     ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
     ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| [\d,]+ \|/m],
     ['how to replace a dead server', 'Recovery', /^## Replacing a dead server/m],
-    ['how fast it is', 'Performance', /^\| a client, 100 bytes, 128 in flight \| \d/m],
+    ['how fast it is', 'Performance', /^\| put \| 128 \| \d/m],
     ['where a new test goes', 'Contributing', /^## Where a new test goes/m]
   ])('a newcomer finds %s by the link "%s" in README.md', (_question, label, answer) => {
     const [page = 'no such link'] = matchesIn(
