@@ -399,7 +399,12 @@ export class SimulatedNetwork {
     if (left === undefined || right === undefined) return
     if (!this.#hasRoom(a) || !this.#hasRoom(b)) return
     this.statistics.dials += 1
-    if (!right.admit(a, left.hello()) || !left.admit(b, right.hello(a))) {
+    // The one that dials greets first, and the answer may depend on who that is.
+    const isDialledByB = this.#wanted.get(a)?.has(b) !== true
+    const isAdmitted = isDialledByB
+      ? left.admit(b, right.hello()) && right.admit(a, left.hello(b))
+      : right.admit(a, left.hello()) && left.admit(b, right.hello(a))
+    if (!isAdmitted) {
       this.statistics.refused += 1
       return this.#dialLater(a, b, REFUSED_REDIAL_MS)
     }
