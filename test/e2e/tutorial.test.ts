@@ -249,7 +249,7 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
 
 test('the bundle of the app server is not served', async () => {
   const response = await fetch(`http://localhost:${previewPort}/server/render.js`)
-  expect(readFileSync(join(app, 'dist/server/render.js'), 'utf8')).toContain('renderToString')
+  expect(readFileSync(join(app, 'dist-server/render.js'), 'utf8')).toContain('renderToString')
   expect(await response.text()).not.toContain('renderToString')
 })
 

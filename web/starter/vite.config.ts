@@ -1,4 +1,7 @@
-/** Builds the page and its service worker into `dist/page/`, which anybody may read. */
+/**
+ * Builds the page and its service worker into `dist/`, which anybody may read. The code that renders
+ * the first rows goes into `dist-server/`.
+ */
 import { globSync, statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
 import react from '@vitejs/plugin-react'
@@ -42,17 +45,23 @@ export default defineConfig({
   // A browser keeps its data for each port. Vite serves only what the page imports, and not the key.
   server: { port: Number(process.env['PORT'] ?? 5173), strictPort: true, fs: { allow: ['.'] } },
   preview: { port: Number(process.env['PORT'] ?? 4173) },
-  build: {
-    outDir: '../dist/page',
-    emptyOutDir: true,
-    chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
-    rolldownOptions: {
-      input: {
-        index: resolve('page/index.html'),
-        'service-worker': resolve('page/service-worker.ts')
-      },
-      output: {
-        entryFileNames: ({ name }) => (name === 'index' ? 'assets/[name]-[hash].js' : '[name].js')
+  build: { outDir: '../dist', emptyOutDir: true },
+  builder: {}, // one `vite build` makes both environments
+  environments: {
+    ssr: { build: { ssr: 'render.tsx', outDir: '../dist-server', copyPublicDir: false } },
+    client: {
+      build: {
+        chunkSizeWarningLimit: 1200, // the network code, which loads after the page is drawn
+        rolldownOptions: {
+          input: {
+            index: resolve('page/index.html'),
+            'service-worker': resolve('page/service-worker.ts')
+          },
+          output: {
+            entryFileNames: ({ name }) =>
+              name === 'index' ? 'assets/[name]-[hash].js' : '[name].js'
+          }
+        }
       }
     }
   }

@@ -13,8 +13,8 @@ import type * as Built from '../page/render.tsx'
 const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'private, no-store' }
 
 export async function builtPage(peer: Peer, sessions: SessionHandler<Request>) {
-  const empty = readFileSync('dist/page/index.html', 'utf8')
-  const { render } = (await import(pathToFileURL('dist/server/render.js').href)) as typeof Built
+  const empty = readFileSync('dist/index.html', 'utf8')
+  const { render } = (await import(pathToFileURL('dist-server/render.js').href)) as typeof Built
 
   async function withRows(login: HttpLogin) {
     const [tasks, takers] = await Promise.all([

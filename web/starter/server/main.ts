@@ -26,7 +26,7 @@ const peer = await createPeer({
 
 const { routes, sessions, actions } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
 routes.use(await builtPage(peer, sessions))
-routes.use(express.static('dist/page')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
+routes.use(express.static('dist')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
 
 // An action that is cut off would run again at the next app server.
 const stop = () => actions.stop().then(() => peer.leave())
