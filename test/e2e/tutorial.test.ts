@@ -248,9 +248,11 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
 })
 
 test('the bundle of the app server is not served', async () => {
-  const response = await fetch(`http://localhost:${previewPort}/server/render.js`)
   expect(readFileSync(join(app, 'dist-server/render.js'), 'utf8')).toContain('renderToString')
-  expect(await response.text()).not.toContain('renderToString')
+  for (const folder of ['', '/server', '/dist-server']) {
+    const response = await fetch(`http://localhost:${previewPort}${folder}/render.js`)
+    expect(await response.text()).not.toContain('renderToString')
+  }
 })
 
 test('the built app opens without its server', async () => {
