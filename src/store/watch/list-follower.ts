@@ -359,9 +359,10 @@ export class ListFollower implements WindowFeed {
       this.#parts.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
-    if (session.unlisted !== undefined && this.#listsItems(page))
+    if (session.unlisted !== undefined && isFromOwner(page)) {
       yield* this.#removePassed(page, session.unlisted)
-    if (endsReset) session.unlisted = undefined
+      if (page.last === undefined) session.unlisted = undefined
+    }
     if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
     this.#reach(page, endsReset)
   }
@@ -376,12 +377,15 @@ export class ListFollower implements WindowFeed {
       this.#markComplete(this.watched.followed)
   }
 
-  /** Takes out the names that a page of a reset has got past, and removes the items it lacks. */
-  #removePassed({ items, last }: FeedPage, unlisted: string[]): Generator<undefined> {
+  /**
+   * Takes out the names that a page of a reset has got past, and removes the items it lacks. A page
+   * of this browser's replica removes nothing, but the next owner goes on behind it all the same.
+   */
+  #removePassed({ items, last, owner }: FeedPage, unlisted: string[]): Generator<undefined> {
     const end = last === undefined ? this.#all.before : this.#nameOf(last)
     const listed = new Set(items.map(({ key }) => toMapKey(key)))
     const passed = unlisted.splice(unlisted.findLastIndex(name => name > end) + 1)
-    return this.#removeUnlisted(passed, name => listed.has(name))
+    return this.#removeUnlisted(this.#isUnproven(owner) ? [] : passed, name => listed.has(name))
   }
 
   /** The owners have listed the span of these items. One that they did not list was deleted. */
