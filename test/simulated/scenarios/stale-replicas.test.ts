@@ -37,3 +37,39 @@ test.each([
   expect(new Set(lists.filter(isCurrent))).toEqual(new Set(['owners 1,2']))
   expect(new Set(entries.filter(isCurrent))).toEqual(new Set(['owners hello again']))
 })
+
+test('a download that its own replica has completed is not begun again', async () => {
+  const cluster = await clusterOf(2)
+  const servers = [...cluster.peers]
+  const tabs = [await addTab(cluster, 1), await addTab(cluster, 2)]
+  const { owners } = await cluster.ask(ada, async peer => peer.place(['chat', '10']))
+  const tab = tabs.find(each => owners.includes(each)) ?? expect.unreachable()
+  for (let id = 10; id < 24; id++)
+    await cluster.ask(ada, peer => chatOf(peer).put(`${id}`, 'x'.repeat(60_000)))
+  let pagesAsked = 0
+  let shown = ''
+  cluster.observer = {
+    sent: (from, to, message) => {
+      if (from === tab && to !== tab && message.type === 'follow-list' && message.after)
+        pagesAsked += 1
+    }
+  }
+  const show = () =>
+    cluster.ask(tab, async peer =>
+      chatOf(peer)
+        .live()
+        .subscribe(({ from, entries }) => (shown = `${from} ${entries.length}`))
+    )
+  await show()
+  expect(await cluster.runUntil(() => pagesAsked === 2)).toBe(true)
+  cluster.crash(tab, 'kept')
+  // The new page first reaches only a peer that does not own the list.
+  cluster.partition(servers, tabs)
+  cluster.start(tab)
+  await cluster.run(50)
+  await show()
+  await cluster.run(500)
+  cluster.heal()
+  await cluster.run(20_000)
+  expect([shown, pagesAsked]).toEqual(['owners 14', 2])
+})
