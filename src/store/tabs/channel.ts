@@ -61,6 +61,10 @@ type Settled =
 /** Structured cloning would drop these fields. */
 type PlainError = Pick<StoreError, 'code' | 'message' | 'outcome' | 'details'>
 
+interface Numbered {
+  readonly number: number
+}
+
 /**
  * The channel of one session. Chromium drops the messages for a page that stands in a debugger. So
  * the messages are numbered, and a gap counts as a `close`: the follower then connects again, and
@@ -73,13 +77,13 @@ export function openSessionChannel<Out, In>(
 ): Channel<Out> {
   let sent = 0
   let received = 0
-  const channel = origin.openChannel<[number, Out], [number, In]>(name, ([number, message]) =>
-    receive(number === received++ ? message : { type: 'close' })
+  const channel = origin.openChannel<Out & Numbered, In & Numbered>(name, message =>
+    receive(message.number === received++ ? message : { type: 'close' })
   )
   return {
     post: message => {
       // A message that is not plain data throws, and must leave no gap.
-      channel.post([sent, message])
+      channel.post({ ...message, number: sent })
       sent += 1
     },
     close: () => channel.close()

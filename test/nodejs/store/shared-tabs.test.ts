@@ -22,8 +22,10 @@ function loseResult(field: string): Promise<void> {
       this: BroadcastChannel,
       message: { readonly result?: unknown }
     ) {
-      if (field in Object(message.result)) resolve(spy.mockRestore())
-      else postMessage.call(this, message)
+      if (!(field in Object(message.result))) return postMessage.call(this, message)
+      // It goes to no call. After a gap in the messages, the tab would repeat its call at once.
+      postMessage.call(this, { ...message, id: 0 })
+      resolve(spy.mockRestore())
     })
   })
 }
