@@ -95,6 +95,11 @@ export class Callers {
     return this.#byEntry.get(number)?.filter(({ isAnswered }) => !isAnswered) ?? noCallers
   }
 
+  /** How many entries have callers. */
+  get size(): number {
+    return this.#byEntry.size
+  }
+
   /** True while a call waits for the disk. */
   get awaitsRows(): boolean {
     for (const callers of this.#byEntry.values())

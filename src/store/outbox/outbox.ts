@@ -35,7 +35,7 @@ import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
 import { forgetOldest, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
-import { Sender, type SenderParts, type SendingOutbox } from './sender.ts'
+import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
 
 /** What the outbox tells the local view. */
@@ -247,8 +247,10 @@ export class Outbox implements Overlay, SendingOutbox {
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
     this.#sender.wake(entry.name, true)
-    // This caller waits for the row, so the row must not wait for the acknowledgement.
-    if (options.until === 'saved here') this.#rows.update(entry)
+    // A row waits for the acknowledgement only in a stream of calls that do not wait for their rows.
+    // A user's edit beside a backlog is no such stream.
+    if (options.until === 'saved here' || this.#callers.size < streamWritesMin)
+      this.#rows.update(entry)
     this.#storeAndShow(entry)
     return outcome
   }

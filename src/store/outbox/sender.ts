@@ -42,7 +42,7 @@ const bytesPerMsMin = { first: 16, ever: 2 } as const
  */
 const smallBytesMax = 4096
 /** Writes under way that make a stream. No user types into so many keys at once. */
-const streamWritesMin = 12
+export const streamWritesMin = 12
 /** Attempts after which owners are believed that deny a grant which the ticket here has. */
 const forbiddenTriesMax = 6
 /**

@@ -849,5 +849,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a new leader kept saying what the last one had told it'
+  },
+  {
+    seed: 7200266,
+    operations: 300,
+    devices: true,
+    found: 'the row of an edit waited while a backlog was sent'
   }
 ]
