@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
+import { getAs } from '../setup/page-requests.ts'
 import { projectFolder } from '../setup/project.ts'
 import { poll } from '../setup/scrape.ts'
 
@@ -109,7 +110,7 @@ test('another user sees other notes, and a sign-out deletes only the data of tha
   expect(await first.getByText('See the doctor').count()).toBe(0)
   await second.getByRole('button', { name: 'Sign out' }).click()
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
-  await expect.poll(async () => (await first.request.get(`${url}/api/mesh`)).status()).toBe(401)
+  await expect.poll(async () => (await getAs(first, `${url}/api/mesh`)).status()).toBe(401)
   expect(await databases()).toBe(ofAda)
   await logIn('ada')
   await sees(second, 'See the doctor')
@@ -123,5 +124,5 @@ test('a sign-out whose logOut fails keeps the app shut, until it has succeeded',
   for (const page of [first, second]) await sees(page, 'Signed out.')
   await first.context().unrouteAll()
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
-  expect((await first.request.get(`${url}/api/mesh`)).status()).toBe(401)
+  expect((await getAs(first, `${url}/api/mesh`)).status()).toBe(401)
 })

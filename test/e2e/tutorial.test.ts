@@ -20,6 +20,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vi
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { followCode, Shell, stepsOf, type Step } from '../setup/followed-page.ts'
 import { startBrowser } from '../setup/launch.ts'
+import { getAs } from '../setup/page-requests.ts'
 import { projectFolder } from '../setup/project.ts'
 import { long } from '../setup/sample.ts'
 import { poll } from '../setup/scrape.ts'
@@ -202,7 +203,7 @@ test('signing out asks about a refused action, and leaves no task and no login',
   await ben.sees('Sample login')
   const databases = await page.evaluate(() => indexedDB.databases())
   expect([databases, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
-  expect((await page.request.get(`${url}/api/mesh`)).status()).toBe(401)
+  expect((await getAs(page, `${url}/api/mesh`)).status()).toBe(401)
 })
 
 test('the sample login does not reach production', async () => {
@@ -225,7 +226,7 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
   writeFileSync(join(app, 'page/public/icons/my logo, ü.txt'), 'logo')
   await serve(commandsOf(7), app, previewPort)
   const built = `http://localhost:${previewPort}`
-  const response = await ada.page.request.get(built)
+  const response = await getAs(ada.page, built)
   expect(response.headers()['cache-control']).toBe('private, no-store')
   expect(await response.text()).toMatch(/taken by.*value="Bake a cake"/)
   expect(await response.text()).not.toMatch(/<script(?! type=)|javascript:/)
@@ -234,9 +235,7 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
   await ada.add('Lay the table')
   await ada.seesDone('Bake a cake')
   await ada.sees('on the server')
-  await expect
-    .poll(async () => (await ada.page.request.get(built)).text())
-    .toContain('Lay the table')
+  await expect.poll(async () => (await getAs(ada.page, built)).text()).toContain('Lay the table')
   await ada.isInstalled()
   expect(
     await ada.page.evaluate(async () => [
@@ -320,7 +319,7 @@ test('signing out without the server asks first, and ends the login at the next 
   await page.goto(`http://localhost:${previewPort}`, { waitUntil: 'commit' })
   await ada.sees('Sample login')
   expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
-  expect((await page.request.get(`http://localhost:${previewPort}/api/mesh`)).status()).toBe(401)
+  expect((await getAs(page, `http://localhost:${previewPort}/api/mesh`)).status()).toBe(401)
 })
 
 test('the login of docs/guides/passwords.md leads to the rows, without scripts', async () => {
@@ -348,7 +347,7 @@ test('the login of docs/guides/passwords.md leads to the rows, without scripts',
   await visitor.sees('That name is taken.')
   await enter('Log in', 'black tea')
   await visitor.sees('Wrong name or password.')
-  expect((await page.request.get(`${built}/api/mesh`)).status()).toBe(401)
+  expect((await getAs(page, `${built}/api/mesh`)).status()).toBe(401)
   await enter('Log in', 'green tea')
   await visitor.seesDone('Bake a cake')
 })

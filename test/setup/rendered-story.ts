@@ -1,6 +1,7 @@
 /** Ada's visits to a rendered page, whatever its framework. Each step needs those before it. */
 import assert from 'node:assert/strict'
 import type { Browser, BrowserContext } from 'playwright'
+import { getAs, likeBrowser } from './page-requests.ts'
 import type { RenderedSite } from './rendered-site.ts'
 import { poll } from './scrape.ts'
 
@@ -51,7 +52,7 @@ export async function renderedStory(
   page.on('dialog', dialog => void dialog.accept())
   await page.addInitScript(noteScreens)
   await page.route('**/*.js', async route => {
-    const response = await route.fetch()
+    const response = await route.fetch(likeBrowser)
     // Bundlers name their chunks as they like, but only the engine has the handshake.
     if ((await response.text()).includes('Noise_XX')) await engine.promise
     await route.fulfill({ response })
@@ -139,7 +140,7 @@ export async function renderedStory(
       await press('Sign out')
       await page.getByText('Log in').waitFor()
       await hasShown('Green tea+,Jam+,Milk+', '')
-      assert.equal((await page.request.get(`${url}api/mesh`)).status(), 200)
+      assert.equal((await getAs(page, `${url}api/mesh`)).status(), 200)
       await page.goto('about:blank')
       await page.unroute(/api\/mesh|logout/)
       assert.doesNotMatch((await (await visit())?.text()) ?? 'Milk', /Milk/)
