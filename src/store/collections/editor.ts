@@ -109,7 +109,7 @@ export class Editor {
         (writer ??= this.writer(key, change.isPut, name)),
         isKept
       )
-    const make = (base: Siblings, isKept: boolean | undefined): Made => {
+    const make = (base: Siblings, isKept: boolean | undefined, beside: Siblings = []): Made => {
       const bytes = bytesAfter(base, isKept)
       const same = format.statesChanges && base.find(({ value }) => value === bytes)
       // A new expiry, or a `w` of its own, is a reason to write.
@@ -124,7 +124,7 @@ export class Editor {
         ...this.sibling(bytes, base),
         expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
       }
-      edit.setResult(this.#leftMs(request) > 0 ? [own] : [], true)
+      edit.setResult(this.#leftMs(request) > 0 ? [...unseenIn(beside, base), own] : [], true)
       return { base, own }
     }
     const shown = this.#shown(edit, request)
@@ -152,7 +152,8 @@ export class Editor {
       siblings,
       plan,
       isDraft,
-      isKept
+      isKept,
+      standIn
     }: UpdateRound): Promise<PlannedWrite> => {
       // The value has an earlier attempt, which may not have reached its quorum. So it is written
       // again as it is.
@@ -172,7 +173,10 @@ export class Editor {
         each => made && shown?.isStale?.(each) && !made.base.some(({ dot }) => dot === each.dot)
       )
       const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
-      const value = this.#withUnseen(format, made ?? make(siblings, isKept), others)
+      // A page that is being left edits a copy that it was offered earlier. What has reached the
+      // screen since then stays there.
+      const beside = standIn && this.#edits.shown(edit.key)?.siblings
+      const value = this.#withUnseen(format, made ?? make(siblings, isKept, beside), others)
       edit.setRequest(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // Others may have written or deleted since the change saw the value. The result lasts as long
@@ -344,10 +348,7 @@ export class Editor {
     { base, own }: Made,
     siblings: Siblings
   ): Uint8Array | undefined {
-    const isSeen = (value: Uint8Array): boolean =>
-      base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
-    const unseen =
-      siblings === base ? [] : siblings.filter(({ value }) => value !== undefined && !isSeen(value))
+    const unseen = siblings === base ? [] : unseenIn(siblings, base)
     return unseen.length === 0
       ? own.value
       : format.merge([...unseen, this.sibling(own.value, unseen)])
@@ -387,6 +388,13 @@ function shownEdit(
     base: base.map(sibling => sibling.value),
     expiresAtMs: expiresAtMs ?? keptExpiryMs(base)
   }
+}
+
+/** The siblings with a value that `base` lacks. */
+function unseenIn(siblings: Siblings, base: Siblings): Siblings {
+  const isSeen = (value: Uint8Array): boolean =>
+    base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
+  return siblings.filter(({ value }) => value !== undefined && !isSeen(value))
 }
 
 function hasValue({ siblings }: ShownEntry): boolean {

@@ -149,6 +149,7 @@ function after(write: PlannedWrite, { standIn }: UpdateRound): UpdateRound {
   const { value } = write
   return {
     plan: write,
+    standIn,
     siblings: [{ ...(standIn as SiblingInfo), value, text: value && textOf(value) }]
   }
 }
