@@ -200,10 +200,10 @@ class DeviceRun {
     cluster.observer = {
       // A server that was restarted in its sleep must not run on a clock that is ahead: it would
       // delete offers early.
-      sent: (from, _to, message) => {
+      sent: (from, to, message) => {
         cluster.peer(from).clock.wake()
         this.#errands.sent(from, message)
-        this.#reading?.sent(from, message)
+        this.#reading?.sent(from, to, message)
       },
       reported: (_peer, { type }) => {
         if (type === 'tombstone-reaped') this.#forgotten.reaped += 1

@@ -44,6 +44,8 @@ export class DeviceTabs {
   #browser: SimulatedBrowser | undefined
   /** The halted tabs in which messages of a former leader may be waiting. */
   readonly #behind = new Set<SimulatedTab>()
+  /** The tabs that wait for `stop()`. One that leads serves the others until its calls have ended. */
+  readonly #stopping = new Set<SimulatedTab>()
   readonly #haltedAtMs = new WeakMap<SimulatedTab, number>()
   #changedAtMs = 0
   #termBeganAtMs = 0
@@ -81,6 +83,7 @@ export class DeviceTabs {
   /** The whole browser has gone. */
   ended(): void {
     this.#browser = undefined
+    this.#stopping.clear()
     for (const tab of this.#device.tabs) this.close(tab, 'crash')
   }
 
@@ -123,7 +126,9 @@ export class DeviceTabs {
     this.#scene.note(tab.name, () => `ends by a ${how}`)
     tab.inBrowser = undefined
     tab.closed(this.#device.hadLoginTrouble)
+    this.#stopping.add(inBrowser)
     const close = (): void => {
+      this.#stopping.delete(inBrowser)
       this.#changed()
       if (inBrowser.isLeading) this.#leaderLost()
       inBrowser.close(how === 'crash' ? 'crash' : 'close')
@@ -218,10 +223,10 @@ export class DeviceTabs {
   #checkSettled(): void {
     const { tabs, host } = this.#device
     if (this.haveChangedSince(this.#scene.nowMs) || this.#scene.isHampered(host.peer)) return
-    const running = tabs.filter(
-      ({ inBrowser }) => inBrowser !== undefined && inBrowser.halt === undefined
-    )
-    const leaders = running.filter(({ inBrowser }) => inBrowser?.isLeading === true)
+    const running = tabs
+      .flatMap(({ inBrowser }) => inBrowser ?? [])
+      .filter(({ halt }) => halt === undefined)
+    const leaders = [...running, ...this.#stopping].filter(({ isLeading }) => isLeading)
     if (running.length > 0 && leaders.length !== 1)
       this.#scene.found('STUCK', `${leaders.length} tabs of ${host.peer} lead`)
     for (const { usablePage, edits, screens } of tabs) {

@@ -172,6 +172,10 @@ export class Edits {
     return untilMs => void (span.untilMs = Math.min(span.untilMs, untilMs))
   }
 
+  isCutOff(device: PeerId, atMs: number): boolean {
+    return this.#cutAt(device, atMs) !== undefined
+  }
+
   /**
    * The puts and deletes that may have been made to a value with `edit` in it, and so may have
    * taken it away.

@@ -62,6 +62,7 @@ export async function checkEnding(
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
   for (const device of devices) noteRecoverable(scene, device)
+  excuseLostHeirs(scene, owned)
   for (const list of lists)
     for (const place of scene.edits.placesIn(list))
       values.finalState(place, owned.get(keyOf(place)))
@@ -78,6 +79,27 @@ function noteRecoverable(scene: Scene, device: Device): void {
     const screens = device.tabs.flatMap(tab => tab.screensOf(edit))
     edit.isRecoverable =
       isRecent && !edit.wasWithdrawn && screens.some(({ isCurrent }) => isCurrent)
+  }
+}
+
+/**
+ * Ann's device gives up its spare copy when it sees that Ben's write has replaced hers. If the
+ * server then loses both writes, only Ben's device can mend that.
+ */
+function excuseLostHeirs(scene: Scene, owned: ReadonlyMap<string, Value>): void {
+  for (const edit of scene.edits.all) {
+    if (!edit.isRecoverable || owned.get(keyOf(edit))?.marks.includes(edit.mark) === true) continue
+    const hasLostHeir = scene.edits
+      .at(edit)
+      .some(
+        heir =>
+          scene.cluster.departed.has(heir.device) &&
+          (heir.saw.has(edit) || scene.edits.replacersOf(edit).includes(heir)) &&
+          scene.mayBeDestroyed(heir)
+      )
+    if (!hasLostHeir) continue
+    edit.isRecoverable = false
+    if (scene.mayBeDestroyed(edit)) scene.excuse('lostHeir')
   }
 }
 

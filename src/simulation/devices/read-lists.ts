@@ -9,6 +9,7 @@ import type { Prng } from '../../core/prng.ts'
 import type { DataTypeCollection, Entries, Item } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { text } from '../../store/collections/data-types/data-types.ts'
+import type { Author } from './edits.ts'
 import { oneOf } from './habits.ts'
 import type { Scene } from './scene.ts'
 
@@ -47,6 +48,8 @@ export class ReadLists {
   readonly #scene: Scene
   readonly #random: Prng
   readonly #messages: ChatMessage[] = []
+  /** The other browsers that each device has asked for the chat's feed. */
+  readonly #sources = new Map<PeerId, Set<PeerId>>()
   #servers: readonly PeerId[] = []
 
   constructor(scene: Scene, random: Prng) {
@@ -106,9 +109,16 @@ export class ReadLists {
     )
   }
 
+  /** A reader asks a browser only when no server has answered. */
+  noteSource(reader: PeerId, owner: PeerId): void {
+    if (owner !== reader && !this.#servers.includes(owner))
+      this.#sources.set(reader, (this.#sources.get(reader) ?? new Set<PeerId>()).add(owner))
+  }
+
   /** A read of several pages may miss a message that was written after it began. */
   judge(
-    who: string,
+    { device, tab }: Author,
+    what: 'window' | 'range',
     range: ChatRange,
     { entries, next, from, isWhole }: Entries<string>,
     beganAtMs = Infinity
@@ -122,14 +132,16 @@ export class ReadLists {
       (edge === undefined || (range.reverse === true ? id >= edge : id <= edge))
     const newest = this.#messages.findLast(({ id }) => shown.has(id))
     const owedBeforeMs = Math.min((newest?.writtenAtMs ?? 0) - momentMs, beganAtMs)
-    const hole = this.#messages.find(
+    const holes = this.#messages.filter(
       ({ id, spreadAtMs }) => spreadAtMs < owedBeforeMs && isInRange(id) && !shown.has(id)
     )
     this.#scene.count(`whole from ${from}`)
+    const hole = holes.find(message => !this.#wasLostBySource(device, message))
+    if (hole === undefined && holes.length > 0) this.#scene.excuse('restoredOwner')
     if (hole !== undefined)
       this.#scene.found(
         'HOLE',
-        `${who} ${JSON.stringify(range)} of the chat is whole from "${from}" with ` +
+        `${tab}'s ${what} ${JSON.stringify(range)} of the chat is whole from "${from}" with ` +
           `${newest?.id ?? 'nothing'}, and lacks the earlier ${hole.id}`
       )
   }
@@ -138,6 +150,18 @@ export class ReadLists {
     const isFirst = this.#messages.findIndex(message => message.id === id) < firstMessages
     if (isFirst && value === undefined)
       this.#scene.found('ABSENT', `${who} is told that the chat has no ${id}`)
+  }
+
+  /** A restored owner lacks what it got after its backup, until anti-entropy brings that again. */
+  #wasLostBySource(reader: PeerId, { writtenAtMs }: ChatMessage): boolean {
+    const { faults, profile } = this.#scene
+    const sources = [...(this.#sources.get(reader) ?? [])]
+    return faults.events.some(
+      ({ kind, what, atMs }) =>
+        kind === 'device-restored' &&
+        sources.some(source => what.includes(source)) &&
+        Math.abs(writtenAtMs - atMs) <= profile.longestFaultMs
+    )
   }
 
   #noteSpread(message: ChatMessage): void {

@@ -72,8 +72,10 @@ export class Reading {
   }
 
   /** A device asks for a page of the manual only when the page before it is on its disk. */
-  sent(from: PeerId, message: Message): void {
-    if (message.type !== 'follow-list' || message.task !== 'read') return
+  sent(from: PeerId, to: PeerId, message: Message): void {
+    if (message.type !== 'follow-list') return
+    if (toMapKey(message.list).includes('chat')) this.#lists.noteSource(from, to)
+    if (message.task !== 'read') return
     const device = this.#devices.find(({ name }) => name === from)
     if (device === undefined || !toMapKey(message.list).includes('manual')) return
     // Such a tab goes on with the page at which it hung. Nothing that it gets is stored.
@@ -139,9 +141,7 @@ export class Reading {
     const show = (close: () => void): void =>
       void this.#shown.set(tab, () => (page.isAlive ? close() : undefined))
     const judge = (shown: Entries<string>): void =>
-      page.isAlive && !this.#hasRolledBackReplica(tab)
-        ? this.#lists.judge(`${tab.name}'s window`, range, shown)
-        : undefined
+      page.isAlive ? this.#lists.judge(tab.author, 'window', range, shown) : undefined
     const acts = [
       () => show(chat.live(range).subscribe(judge)),
       () => show(chat.live(range).subscribe(judge)),
@@ -191,17 +191,7 @@ export class Reading {
   async #readChat(tab: AppTab, peer: Peer, range: ChatRange): Promise<void> {
     const { nowMs } = this.#scene
     const read = await listsOf(peer).chat.entries(range)
-    if (!this.#hasRolledBackReplica(tab))
-      this.#lists.judge(`${tab.name}'s range`, range, read, nowMs)
-  }
-
-  /** Such an owner lacks what it had been handed, until anti-entropy brings that again. */
-  #hasRolledBackReplica({ author: { device } }: AppTab): boolean {
-    const { cluster, faults } = this.#scene
-    return (
-      cluster.owners('notes:chat/any').includes(device) &&
-      faults.events.some(({ kind, what }) => kind === 'device-restored' && what.includes(device))
-    )
+    this.#lists.judge(tab.author, 'range', range, read, nowMs)
   }
 
   async #readMessage(tab: AppTab, peer: Peer, id: string): Promise<void> {

@@ -3,9 +3,11 @@
  * remembers what its user has seen in it, also across reloads, and checks that it never goes back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { writeOf } from '../../core/versions/order.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
-import type { List, Value } from './app.ts'
+import { marksIn, type List, type Value } from './app.ts'
 import {
+  keyOf,
   namesOf,
   newestOf,
   receivedAtMs,
@@ -270,8 +272,11 @@ export class Screen {
           isExcused(shown.get(edit), [edit], !this.#mayDisappear(edit))
         )
     )
+    const copied = back.filter(edit => this.#isSecondCopy(edit))
+    if (copied.length > 0) scene.excuse('secondCopy')
     const undeleted = back.filter(
       edit =>
+        !copied.includes(edit) &&
         !this.#isUnstored(gone.get(edit)) &&
         !isExcused(gone.get(edit), scene.edits.replacersOf(edit), !this.#mayReappear(edit))
     )
@@ -346,6 +351,25 @@ export class Screen {
     const isCutOff =
       this.#picture?.isCurrent === false && this.#scene.faultsOf(this.#device, deposed.fromMs) > 1
     return isCutOff && causes.some(cameMeanwhile) ? 'deposed' : undefined
+  }
+
+  /**
+   * True if this device is cut off, and has stored its edit under another dot than a server had
+   * given it. Only the owners know that the two are one write.
+   */
+  #isSecondCopy(edit: Edit): boolean {
+    const { cluster, edits, nowMs } = this.#scene
+    if (edit.device !== this.#device || !edits.isCutOff(this.#device, nowMs)) return false
+    const own = cluster
+      .copy(this.#device, keyOf(edit))
+      ?.siblings.find(
+        ({ value }) => value instanceof Uint8Array && marksIn(value).includes(edit.mark)
+      )
+    return [...edit.holders.keys()].some(server => {
+      const copy = cluster.copy(server, keyOf(edit))
+      const first = own && copy && writeOf(copy, own.request)
+      return first !== undefined && first.dot.actor !== own?.dot.actor
+    })
   }
 
   #hasSlowDisk(): boolean {

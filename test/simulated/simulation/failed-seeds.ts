@@ -855,5 +855,35 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     devices: true,
     found: 'the row of an edit waited while a backlog was sent'
+  },
+  {
+    seed: 7200652,
+    operations: 300,
+    devices: true,
+    found: 'a check expected a spare copy of a write that a lost device had replaced'
+  },
+  {
+    seed: 7200977,
+    operations: 300,
+    devices: true,
+    found: 'a device read a list from a browser that had been restored'
+  },
+  {
+    seed: 7200618,
+    operations: 300,
+    tabs: true,
+    found: 'a check overlooked a leader that waited for its stop'
+  },
+  {
+    seed: 7200636,
+    operations: 300,
+    tabs: true,
+    found: 'a member was cut off as it repeated a deleted write'
+  },
+  {
+    seed: 7200889,
+    operations: 300,
+    tabs: true,
+    found: 'an update of a page that was being left hid a newer value'
   }
 ]
