@@ -141,7 +141,7 @@ async function runPlan(
       soFar = result
       if (isJson || elapsedMs() - toldAtMs < progressEveryMs) return
       toldAtMs = elapsedMs()
-      terminal.note(progressText(result.totals, result.failures.length, toldAtMs))
+      terminal.note(progressText(result.totals, result.failures, toldAtMs))
     }
   })
   const { totals, failures, traced } = await ran.catch((error: unknown) => {

@@ -13,13 +13,14 @@ const traceLinesMax = 80
 /** Messages that peers send all the time. */
 const ROUTINE = / (?:ping|pong|view-summary|compare|compared)$/
 
-/** One line while seeds run. */
+/** One line while seeds run. It names those that have failed, since a sweep may go on for hours. */
 export function progressText(
   totals: SimulationTotals,
-  failures: number,
+  failures: readonly ReportedRun[],
   elapsedMs: number
 ): string {
-  return `${totals.seeds} seeds, ${failures} failed, ${speed(totals, elapsedMs)}`
+  const seeds = failures.map(({ options }) => options.seed).join(' ')
+  return `${totals.seeds} seeds, ${failures.length} failed${seeds && ` (${seeds})`}, ${speed(totals, elapsedMs)}`
 }
 
 /** Traces that were asked for, the story of each failure, and the sums. */

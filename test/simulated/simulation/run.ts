@@ -130,7 +130,7 @@ async function runRange(
     check(`seeds ${first}..${last}`, part.failures.length === 0)
     const elapsedMs = performance.now() - startedAtMs
     if (elapsedMs - toldAtMs > progressEveryMs) {
-      console.log(progressText(totals, failures.length, elapsedMs))
+      console.log(progressText(totals, failures, elapsedMs))
       toldAtMs = elapsedMs
     }
     if (failures.length >= failuresMax) break
