@@ -202,6 +202,8 @@ class DeviceRun {
       // delete offers early.
       sent: (from, to, message) => {
         cluster.peer(from).clock.wake()
+        if (message.type === 'put-result' && message.status === 'full')
+          this.#scene.toldFullAtMs.set(to, cluster.time.nowMs)
         this.#errands.sent(from, message)
         this.#reading?.sent(from, to, message)
       },

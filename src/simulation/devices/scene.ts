@@ -76,6 +76,8 @@ export class Scene {
   readonly problems: string[] = []
   /** How calls ended, and how often each check had something to judge. */
   readonly outcomes: Record<string, number> = {}
+  /** When a server last told each peer that it has no room for a write. */
+  readonly toldFullAtMs = new Map<PeerId, number>()
   faults: FaultsSoFar = { events: [], victim: undefined }
   readonly #told = new Map<Checker, Set<string>>()
 

@@ -885,5 +885,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'an update of a page that was being left hid a newer value'
+  },
+  {
+    seed: 7300061,
+    operations: 300,
+    tabs: true,
+    found: 'a check expected an edit that a full server had turned down while its tab hung'
   }
 ]
