@@ -69,6 +69,14 @@ const ofDevices: readonly PlantedBug[] = [
     check: 'UNDELETED'
   },
   {
+    name: 'spare-copy-needs-no-heir',
+    breaks: 'a device gives up the spare copy of a write that nobody has replaced',
+    file: 'store/outbox/delivered-writes.ts',
+    find: 'if (record.siblings.some(({ request }) => request === entry.request)) {',
+    replace: 'if (wasRepetition && record.siblings.some(each => each.request === entry.request)) {',
+    foundBy: 'simulated/simulation/restored-server.test.ts'
+  },
+  {
     name: 'edit-waits-for-owners',
     breaks: 'an edit is shown only after a round trip',
     file: editor,
@@ -133,6 +141,14 @@ const ofTabs: readonly PlantedBug[] = [
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
     check: 'OVERDUE'
+  },
+  {
+    name: 'offer-hides-newer-value',
+    breaks: 'an update of a page that is being left takes a newer value off the screen',
+    file: editor,
+    find: 'unseenIn(beside, base)',
+    replace: 'unseenIn(beside, beside)',
+    foundBy: 'simulated/scenarios/leaving-page.test.ts'
   },
   {
     name: 'own-replica-is-current',
