@@ -126,7 +126,12 @@ function comparable(value: unknown): string {
  * @example <output>{useSyncState(peer)}</output>
  */
 export function useSyncState(
-  of: Peer | CollectionReads<unknown> | Pick<Actions, 'sync'> | undefined,
+  of:
+    | Peer
+    | CollectionReads<unknown>
+    | Pick<Actions, 'sync' | 'dismiss'>
+    | Pick<Actions, 'sync'>
+    | undefined,
   id?: string
 ): SyncState | undefined {
   const collection = of !== undefined && 'list' in of ? of : undefined

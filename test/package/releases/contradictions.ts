@@ -36,15 +36,6 @@ export const contradictions: Readonly<Record<string, readonly Contradiction[]>> 
         check: 'signatures',
         finding: /^(Applying\.step|Deciding\.sentAt) is required now$/
       }
-    },
-    {
-      change:
-        '`useSyncState` takes anything that has `sync`, so a literal with `dismiss` has too much.',
-      advice: /`useSyncState`.*`dismiss`/,
-      excuses: {
-        check: 'signatures',
-        finding: /^useSyncState\(of\) was .*"dismiss".*, and is .*"sync">/
-      }
     }
   ],
   '817c4ac': [
