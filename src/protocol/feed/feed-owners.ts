@@ -63,6 +63,11 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     return this.#ranked(preferred).filter(peer => this.#isConnected(peer))
   }
 
+  /** How many durable owners can be asked now. */
+  get connectedServers(): number {
+    return this.inOrder().filter(peer => this.parts.routing.isDurable(peer)).length
+  }
+
   /**
    * An owner gives a lease only to a connected reader. This opens a connection to the best owner
    * that is not in `except`, and returns that owner.

@@ -293,6 +293,7 @@ export class Follower extends Machine<FollowerParts> {
     const { owner, version: first, mayLag } = answer
     const renewAtMs = this.nowMs + (first === 0 ? followMs.poll : followMs.renew)
     const owners = this.#owners.inOrder().join()
+    const servers = this.#owners.connectedServers
     for (
       let version = first;
       !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);
@@ -302,6 +303,8 @@ export class Follower extends Machine<FollowerParts> {
         (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)
       )
         return
+      // A server that is back hands its writes to a browser in any order, so it is asked itself.
+      if (!this.parts.routing.isDurable(owner) && this.#owners.connectedServers > servers) return
       const live = this.#live
       this.#live = undefined
       if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)

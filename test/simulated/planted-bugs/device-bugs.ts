@@ -151,6 +151,14 @@ const ofTabs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/leaving-page.test.ts'
   },
   {
+    name: 'reader-stays-with-browser',
+    breaks: 'a reader follows a stale browser although the server is back',
+    file: 'protocol/feed/follower.ts',
+    find: 'connectedServers > servers',
+    replace: 'connectedServers < servers',
+    foundBy: 'simulated/scenarios/stale-replicas.test.ts'
+  },
+  {
     name: 'own-replica-is-current',
     breaks: 'a browser that comes back calls its stale replica current',
     file: 'protocol/partition/routing.ts',

@@ -73,3 +73,24 @@ test('a download that its own replica has completed is not begun again', async (
   await cluster.run(20_000)
   expect([shown, pagesAsked]).toEqual(['owners 14', 2])
 })
+
+test('a reader that follows a browser asks the server as soon as that is back', async () => {
+  const cluster = await clusterOf(1)
+  const [ben, cyd] = [await addTab(cluster, 1), await addTab(cluster, 2)]
+  await cluster.ask(ada, peer => chatOf(peer).put('1', 'hello'))
+  const chat = await cluster.ask(ben, async peer => chatOf(peer).live())
+  chat.subscribe(() => undefined)
+  await cluster.run(1000)
+  cluster.partition([ada], [ben, cyd])
+  await cluster.run(12_000)
+  await cluster.ask(ada, peer => chatOf(peer).put('2', 'are you there?', { w: 1 }))
+  await cluster.run(1000)
+  expect(chat.snapshot()).toMatchObject({ from: 'owners', entries: [{ id: '1' }] })
+  // The replicas of the browsers stay behind, and the other browser does not find that out.
+  cluster.withholds = ({ to, message }) =>
+    message.type === 'handoff' || (to === cyd && message.type === 'list-page')
+  cluster.heal()
+  await cluster.runUntil(() => cluster.peer(ben).ringPeer?.isReachable(ada) === true)
+  await cluster.run(200)
+  expect(chat.snapshot().entries.map(({ id }) => id)).toEqual(['1', '2'])
+})
