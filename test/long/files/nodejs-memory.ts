@@ -1,6 +1,6 @@
 /** A device under Node.js sends a large file and gets it, in a process of its own, and prints its memory. */
 import assert from 'node:assert/strict'
-import { openAsBlob } from 'node:fs'
+import { openAsBlob, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
 import { waitFor } from './waiting.ts'
@@ -13,7 +13,8 @@ await waitFor('the upload', async () => files.uploads().snapshot().unsent.length
 await files.discard(file)
 assert.equal((await files.get(file)).size, file.size)
 await files.close()
-const mostMb = process.resourceUsage().maxRSS / 1000
+// `maxRSS` would begin with the size of the parent, because Linux keeps it through `exec`.
+const mostMb = Number(/VmHWM:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) / 1000
 console.log(
   `MB of a device under Node.js: ${Math.round(beforeMb)} before, ${Math.round(mostMb)} at most`
 )
