@@ -128,10 +128,7 @@ export class AppTab {
     for (const edit of this.edits) {
       if (edit.fate !== 'under way') continue
       // The call may have been rejected, and the page has ended before it could hear of that.
-      const mayHaveFailed =
-        hadLoginTrouble ||
-        scene.hadFailingDisk(device) ||
-        (scene.toldFullAtMs.get(device) ?? -1) >= edit.calledAtMs
+      const mayHaveFailed = hadLoginTrouble || scene.mayHaveFailed(edit)
       edit.fate = edit.storedAtMs < Infinity && !mayHaveFailed ? 'accepted' : 'in doubt'
       scene.count(`${edit.kind} interrupted`)
     }

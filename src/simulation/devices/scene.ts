@@ -136,6 +136,11 @@ export class Scene {
     )
   }
 
+  /** True if its device's disk, or a full server, may have failed the call of an edit. */
+  mayHaveFailed({ device, calledAtMs }: Edit): boolean {
+    return this.hadFailingDisk(device) || (this.toldFullAtMs.get(device) ?? -1) >= calledAtMs
+  }
+
   /** True if a fault may have kept a peer from doing at once what needs no network. */
   isHampered(peer: PeerId): boolean {
     const sinceMs = this.nowMs - this.profile.longestFaultMs - aftermathMs

@@ -269,6 +269,7 @@ export class Screen {
         this.#outlastsLeader(edit) ||
         !(
           this.#isUnstored(shown.get(edit)) ||
+          this.#mayHaveFailedUnheard(edit) ||
           isExcused(shown.get(edit), [edit], !this.#mayDisappear(edit))
         )
     )
@@ -334,6 +335,13 @@ export class Screen {
   #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
     const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
     return tab === this.#tab && (fate === 'under way' || isStored)
+  }
+
+  /** A halted tab misses the failure of its call, and may repeat that call with success. */
+  #mayHaveFailedUnheard(edit: Edit): boolean {
+    const scene = this.#scene
+    const isOpen = edit.device === this.#device && edit.fate === 'under way'
+    return isOpen && scene.mayHaveFailed(edit) && this.#haveTabsChangedSince(scene.nowMs)
   }
 
   /** True for what it got from a leader in its last second, which no screen need keep. */

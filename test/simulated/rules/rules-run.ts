@@ -37,8 +37,11 @@ import { Seat } from './seat.ts'
 import { Stage, type Process } from './stage.ts'
 import { ThinnedKeys, type Key } from './thinned-keys.ts'
 
-/** The name under which the counts have the seeds that needed the excuse. */
-export const excuse = 'excused because a write that one owner had missed was lost with a disk'
+/** The names under which the counts have the seeds that needed an excuse. */
+export const excuses = {
+  thinned: 'excused because a write that one owner had missed was lost with a disk',
+  unstored: "excused because a device's disk had failed, and its page was then reloaded"
+} as const
 const users = ['ann', 'bob', 'eve']
 const steps = 60
 const strict = { r: 2, sloppy: false } as const
@@ -116,6 +119,7 @@ class RulesRun {
   readonly #servers = new Map<PeerId, BackEnd>()
   /** What an operator has done, by kind. One thing is done at a time. */
   readonly #operations = { deploy: 0, restart: 0, restore: 0, abandoned: 0 }
+  #fired: Pick<Faults, 'events'> = { events: [] }
   #isOperating = false
   #calls = 0
 
@@ -151,7 +155,7 @@ class RulesRun {
       this.#backEnds.push(this.#stage.addBackEnd(process => this.#startBackEnd(process)))
     for (const user of users) this.#addDevice(user)
     await cluster.run(3000)
-    const faults = this.#faults()
+    const faults = (this.#fired = this.#faults())
     if (!this.#isCalm) faults.start()
     for (let step = 0; step < steps; step++) {
       this.#step()
@@ -184,7 +188,7 @@ class RulesRun {
       ...this.#runs.counts,
       ...this.#operations,
       ...faults.counts,
-      [excuse]: Math.min(this.#excused.size, 1)
+      ...Object.fromEntries([...this.#excused].map(excuse => [excuse, 1]))
     }
     return { problems: [...this.#problems, ...late], counts }
   }
@@ -384,6 +388,10 @@ class RulesRun {
   #watchScreen({ peer, isOver }: Process, actions: Actions): void {
     const counts = countsOf(peer).live()
     const shown = new Set<string>()
+    // The last page could not store what it had seen, so this one begins with an older state.
+    let isStale = this.#fired.events.some(
+      ({ kind, what }) => /^disk-(error|full)/.test(kind) && what.includes(peer.peerId)
+    )
     const draw = (): void => {
       const { waiting, refused, error } = actions.live().snapshot()
       // An expired ticket takes everything off the screen.
@@ -393,9 +401,13 @@ class RulesRun {
         ...[...waiting, ...refused].map(({ input }) => tokenOf(input)),
         ...counts.snapshot().entries.map(({ id }) => id)
       ])
-      for (const token of shown)
-        if (!now.has(token) && counts.snapshot().isKnown)
+      isStale &&= counts.snapshot().from !== 'owners'
+      for (const token of shown) {
+        if (now.has(token) || !counts.snapshot().isKnown) continue
+        if (isStale) this.#excused.add(excuses.unstored)
+        else
           this.#report(this.#problems, `FLICKER: ${token} has left the screen`, [['counts', token]])
+      }
       for (const { input } of waiting)
         if (this.#sent.get(tokenOf(input))?.isStored === true) shown.add(tokenOf(input))
     }
@@ -536,7 +548,7 @@ class RulesRun {
 
   /** Adds a problem, unless one of the keys that it rests on has lost a write by two faults. */
   #report(problems: Set<string>, problem: string, keys: readonly Key[]): void {
-    if (keys.some(key => this.#thinned.has(key))) this.#excused.add(problem)
+    if (keys.some(key => this.#thinned.has(key))) this.#excused.add(excuses.thinned)
     else problems.add(problem)
   }
 

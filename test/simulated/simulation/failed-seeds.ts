@@ -891,5 +891,17 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a check expected an edit that a full server had turned down while its tab hung'
+  },
+  {
+    seed: 7300199,
+    operations: 300,
+    tabs: true,
+    found: 'a reader stayed with a browser when the server was back'
+  },
+  {
+    seed: 7300280,
+    operations: 300,
+    tabs: true,
+    found: 'a check expected an edit that had failed while its tab was frozen'
   }
 ]
