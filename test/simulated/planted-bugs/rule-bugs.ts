@@ -143,7 +143,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'bindings/actions/answers.ts',
     find: 'value.changed.length === 0',
     replace: 'value.changed.length >= 0',
-    foundBy
+    foundBy: 'simulated/rules/order.test.ts'
   },
   {
     name: 'action-applied-by-new-name',

@@ -1,8 +1,9 @@
-/** An action is decided after the direct edits that its device has awaited before it. */
+/** An action is decided after the edits that were awaited before it, and answered after its effects. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction } from '../../../src/bindings/actions/definition.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
+import { toMapKey } from '../../../src/core/bytes/bytes.ts'
 import { text, type Peer } from '../../../src/entry/public.ts'
 import { Stage } from './stage.ts'
 
@@ -87,4 +88,33 @@ test('an action does not wait for a user who never stops typing', async () => {
     )
   })
   expect(read).toEqual([expect.stringMatching(/^Soup/)])
+})
+
+test('an action waits on the screen until its effect is there, although its answer comes first', async () => {
+  const stage = new Stage({ partitions: 8 })
+  const { cluster } = stage
+  await stage.addServers(3)
+  stage.addBackEnd(process =>
+    stage.serve(process, {
+      cook: defineAction({
+        input: z.null(),
+        decide: () => null,
+        apply: (_plan, { update }) => update(recipesOf(process.peer), 'soup', () => 'Soup')
+      })
+    })
+  )
+  let page: Actions | undefined
+  const grants = [{ prefix: 'recipes', read: true }]
+  const device = stage.addDevice('ada', grants, (_process, actions) => (page = actions))
+  await cluster.run(5000)
+  const recipes = await cluster.ask(device, async peer => recipesOf(peer).live())
+  recipes.subscribe(() => undefined)
+  await cluster.run(1000)
+  cluster.withholds = ({ message }) =>
+    message.type === 'list-changed' && toMapKey(message.list).includes('recipes')
+  const shown = await cluster.ask(device, async () => {
+    await page?.answer(await page.send('cook', null))
+    return recipes.snapshot().entries
+  })
+  expect(shown).toMatchObject([{ value: 'Soup' }])
 })
