@@ -253,6 +253,8 @@ class DeviceFiles implements Files {
   async #sent(signal: AbortSignal): Promise<void> {
     await this.#review.once()
     await this.#rows.reread()
+    // A copy may have become a problem with time, and is listed before anything passes it.
+    this.#show()
     const awaited = new Set(this.#unsent.map(({ path }) => path))
     const isThrough = (): boolean =>
       this.#unsent.every(row => !awaited.has(row.path) || waitsForOthers(row, this.#unsent))

@@ -189,10 +189,9 @@ export function problemOf({ refusal, isWaiting, sentAt, usedAt }: Row): Reason |
   return Math.abs(Date.now() - usedAt) > sourceWaitMs ? lateSource : undefined
 }
 
-/** True if the work goes on only when the user, or another device, does something. */
+/** True for work that is listed as a problem, or waits for such work. It holds no action back. */
 export function waitsForOthers(row: Row, unsent: readonly Row[]): boolean {
-  const isStuck = ({ refusal, isWaiting }: Row): boolean =>
-    refusal !== undefined || isWaiting === true
+  const isStuck = (each: Row): boolean => problemOf(each) !== undefined
   return (
     isStuck(row) || (isDelete(row) && unsent.some(it => isUnsentCopyOf(row, it) && isStuck(it)))
   )

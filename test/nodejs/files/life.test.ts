@@ -269,15 +269,13 @@ test('work keeps its order, and is sent, when the clock is put back by a year', 
   expect([stored().length, state.uploadedBytes]).toEqual([2, 9])
 })
 
-test('a copy waits for a source that is not uploaded yet, and holds up nothing else', async () => {
-  const [{ state, open, stored }, testing] = await Promise.all([serve(), testCluster()])
-  onTestFinished(() => testing.stop())
-  const peer = await testing.device()
+test('a copy waits for a source that is not uploaded yet, and holds up no other file', async () => {
+  const { state, open, stored } = await serve()
   state.away.add('ada')
-  const [ada, bob, blob] = [await open('ada'), await open('bob', { peer }), blobOf(10)]
+  const [ada, bob, blob] = [await open('ada'), await open('bob'), blobOf(10)]
   const copy = await bob.copy(await ada.add('board:1', blob), 'board:2')
   await bob.add('board:2', blobOf(10))
-  await peer.parts().snapshot()[0]?.sent?.(new AbortController().signal)
+  await until(() => kinds(bob).length === 1)
   expect([kinds(bob), stored().length]).toEqual([['copy'], 1])
   state.away.clear()
   await sent(bob)

@@ -1,7 +1,7 @@
 /** Files and actions as parts of their peer: one order, and one sign-out. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { PageActions } from '../../../src/bindings/actions/page.ts'
 import { actionsOf, defineAction, refuse, serveActions } from '../../../src/entry/actions.ts'
@@ -48,6 +48,35 @@ test('an action waits for the file before it, and one that waits for no file doe
   state.away.clear()
   await actions.answer(id)
   expect(runs).toEqual(['like', 'with its file'])
+})
+
+/** Ada copies a photo that Bob has yet to upload, and sends an action that needs the copy. */
+async function actionBehindCopy() {
+  const device = await phone()
+  const { state, actions, files, open } = device
+  state.away.add('bob')
+  const photo = await (await open('bob')).add('board:1', blobOf(1000))
+  const id = await actions.send('submit', await files.copy(photo, 'board:2'))
+  const failures = new Set<unknown>()
+  onTestFinished(files.uploads().subscribe(({ error }) => error && failures.add(error)))
+  await until(() => failures.size > 3)
+  return { ...device, id }
+}
+
+test('an action waits for a copy whose source another device is still uploading', async () => {
+  const { state, actions, runs, id } = await actionBehindCopy()
+  state.away.clear()
+  await actions.answer(id)
+  expect(runs).toEqual(['with its file'])
+})
+
+test('a copy whose source does not come is listed after a minute, and the action goes on', async () => {
+  const { actions, files, runs, id } = await actionBehindCopy()
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 61_000, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  await actions.answer(id)
+  expect(files.uploads().snapshot().unsent[0]?.refusal).toMatchObject(code('ERR_NOT_FOUND'))
+  expect(runs).toEqual(['without its file'])
 })
 
 test('an action stays held while the files are closed, and goes on when they open', async () => {

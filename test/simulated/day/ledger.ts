@@ -188,21 +188,14 @@ export class Ledger {
   /** A back end decides on an action. Refused work holds nothing back. */
   decides(action: Work): void {
     const { needs = [] } = action
-    // Such a copy waits until the other device has sent its file again.
-    const orphans = needs.filter(copy =>
-      originalsOf(copy).some(it => it.account !== copy.account && it.rolledBackAtMs !== undefined)
-    )
     for (const work of needs) {
       this.#scene.count('checked: work before an action')
       const wasRefused = (work.listedUntilMs ?? -1) >= action.begunAtMs
       if (work.arrivedAtMs !== undefined || wasRefused || work.isGivenUp === true) continue
-      if (orphans.some(copy => copy === work || waitsForCopy(work, copy)))
-        this.#scene.count("excused: a copy of another device's file, which a restore has taken")
-      else
-        this.#scene.found(
-          'OVERTAKEN',
-          `${action.token} is decided, and no server has had ${work.token}`
-        )
+      this.#scene.found(
+        'OVERTAKEN',
+        `${action.token} is decided, and no server has had ${work.token}`
+      )
     }
   }
 
