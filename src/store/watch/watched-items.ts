@@ -179,8 +179,16 @@ export class WatchedItems {
   }
 
   #setConfirmed(item: MutableItem, record: WholeRecord): void {
+    // Otherwise a record that comes after the return would count as one from before it.
+    this.#noteReturn()
     item.record = record
     item.learnedMs = this.#parts.peer.run.clock.wallMs()
+  }
+
+  #noteReturn(): void {
+    const { protocol, clock } = this.#parts.peer.run
+    if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
+    this.#absences = protocol.absences
   }
 
   #setSourceRecord(item: MutableItem, record: WholeRecord): void {
@@ -197,8 +205,7 @@ export class WatchedItems {
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
     const { protocol, clock } = this.#parts.peer.run
-    if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
-    this.#absences = protocol.absences
+    this.#noteReturn()
     const isRecent =
       learnedMs >= this.#returnedMs &&
       Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
