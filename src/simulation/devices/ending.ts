@@ -40,7 +40,9 @@ export async function checkEnding(
   users: readonly User[]
 ): Promise<void> {
   const devices = [...new Set(users.map(({ device }) => device))]
-  const untilMs = scene.nowMs + restWithinMs
+  // The fault of a slow link lasts until the link has carried what was queued on it.
+  const untilMs =
+    Math.max(scene.nowMs, scene.cluster.network.lines.overloadedUntilMs) + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
   const moreMs = (): number =>

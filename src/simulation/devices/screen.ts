@@ -270,6 +270,7 @@ export class Screen {
         !(
           this.#isUnstored(shown.get(edit)) ||
           this.#mayHaveFailedUnheard(edit) ||
+          this.#goesWithOwnEdit(edit, missing, shown) ||
           isExcused(shown.get(edit), [edit], !this.#mayDisappear(edit))
         )
     )
@@ -335,6 +336,24 @@ export class Screen {
   #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
     const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
     return tab === this.#tab && (fate === 'under way' || isStored)
+  }
+
+  /**
+   * The watches of a tab wait for the writes that it repeats. Such a write may bring another user's
+   * edit to the screen, and take it away again. Whether that write may go is judged by itself.
+   */
+  #goesWithOwnEdit(edit: Edit, missing: readonly Edit[], shown: Memory['shown']): boolean {
+    const hasBrought = (own: Edit): boolean =>
+      own.tab === this.#tab &&
+      own.fate !== 'accepted' &&
+      own.saw.has(edit) &&
+      shown.get(own) === shown.get(edit)
+    const goes =
+      missing.some(hasBrought) &&
+      this.#haveTabsChangedSince(this.#scene.nowMs) &&
+      !this.#mayDisappear(edit)
+    if (goes) this.#scene.excuse('failedRepeat')
+    return goes
   }
 
   /** A halted tab misses the failure of its call, and may repeat that call with success. */

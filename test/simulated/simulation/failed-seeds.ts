@@ -903,5 +903,23 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a check expected an edit that had failed while its tab was frozen'
+  },
+  {
+    seed: 7300283,
+    operations: 300,
+    devices: true,
+    found: 'a check ended before a slow link had carried its backlog'
+  },
+  {
+    seed: 7300497,
+    operations: 300,
+    devices: true,
+    found: 'after a long absence, an owner that lagged took a new entry off the screen'
+  },
+  {
+    seed: 7300872,
+    operations: 300,
+    tabs: true,
+    found: 'a repeated update failed, and took another edit off the screen'
   }
 ]
