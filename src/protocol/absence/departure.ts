@@ -56,7 +56,7 @@ export class Departure extends Machine<DepartureParts> {
   }
 
   *#leave(): Task {
-    const { membership, completion, transfer, routing, detector } = this.parts
+    const { membership, completion, transfer, routing, detector, hints } = this.parts
     this.isUnderWay = true
     this.#noteHeirs()
     membership.setStatus('leaving')
@@ -74,12 +74,12 @@ export class Departure extends Machine<DepartureParts> {
     while (!this.#isHeard && this.nowMs < untilMs && otherMembers(routing).length > 0) {
       for (const heir of otherMembers(routing))
         if (detector.isConnected(heir)) membership.compare(heir)
-      const againAtMs = Math.min(this.nowMs + askEveryMs, untilMs)
-      this.io.at(againAtMs, () => this.check())
-      yield* this.#until(() => this.#isHeard || this.nowMs >= againAtMs)
+      yield* this.#until(() => this.#isHeard, Math.min(this.nowMs + askEveryMs, untilMs))
     }
     transfer.dropAll()
     yield* this.#until(() => !transfer.isRunning)
+    // The walk may have found a copy whose index row was damaged, so that no heir has confirmed it.
+    yield* this.#until(() => hints.waiting().length === 0, this.nowMs + partingMs)
     this.io.report({ type: 'left', isHeard: this.#isHeard })
   }
 
@@ -93,8 +93,9 @@ export class Departure extends Machine<DepartureParts> {
       yield* this.io.sleep(askEveryMs)
   }
 
-  *#until(isSo: () => boolean): Task {
-    while (!isSo()) yield* wait(resume => (this.#resume = resume))
+  *#until(isSo: () => boolean, untilMs = Infinity): Task {
+    if (untilMs < Infinity && !isSo()) this.io.at(untilMs, () => this.check())
+    while (!isSo() && this.nowMs < untilMs) yield* wait(resume => (this.#resume = resume))
   }
 
   #hasHandedOver(): boolean {
