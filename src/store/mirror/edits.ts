@@ -211,9 +211,12 @@ export class PendingEdits {
   async #succeeded(edit: PendingEdit): Promise<void> {
     const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.arrivedIn.has(mirror))
     if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
-    // An earlier edit of the entry may still wait for its quorum. It is removed too, or the screen
-    // would go back to its value.
-    this.#remove(edit, (each, isEarlier) => isEarlier && each.isFinal)
+    // An earlier edit of the entry may still wait for its quorum, and the screen must not go back
+    // to its value. One whose result is not final stays in the queue, because it may yet get one.
+    this.#remove(edit, (each, isEarlier) => {
+      if (isEarlier) each.item = undefined
+      return isEarlier && each.isFinal
+    })
   }
 
   /**
