@@ -22,6 +22,8 @@ const handOverMs = 2
 /** A leader's peer, as the network sees it. */
 interface OnlineTerm {
   readonly tab: Recipient
+  /** The others close its connections, because a later run of the peer has connected. */
+  displace(): void
   /** Puts the peer back on the network, unless it has stopped. */
   dialAgain(): void
 }
@@ -112,14 +114,19 @@ export class SimulatedBrowser {
     let isStopped = false
     const term: OnlineTerm = {
       tab,
+      displace: () => {
+        const connections = network.connections()
+        this.#goOffline(false)
+        for (const { peer } of connections) started?.disconnected(peer)
+      },
       dialAgain: () => {
         if (isCut || isStopped || tab.isOver || started === undefined) return
         this.#online = term
         void network.start(started)
       }
     }
-    // A leader that hung while it started may connect after its successor. A server then has two
-    // connections of one peer, and goes on with the one that is left.
+    // A leader that hung while it started may connect after its successor. The successor then loses
+    // its connections, and dials again when that leader has stopped.
     let displaced: OnlineTerm | undefined
     const isOnline = (): boolean => this.#online === term
     const leave = (): void => {
@@ -132,7 +139,7 @@ export class SimulatedBrowser {
       start: async handlers => {
         if (tab.isOver) return
         displaced = this.#online
-        if (displaced !== undefined) this.#goOffline(false)
+        displaced?.displace()
         this.#online = term
         started = handledIn(tab, handlers)
         await network.start(started)

@@ -921,5 +921,22 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a repeated update failed, and took another edit off the screen'
+  },
+  {
+    seed: 7300551,
+    operations: 300,
+    found: 'a peer left before it had delivered a copy whose index row was damaged'
+  },
+  {
+    seed: 7400293,
+    operations: 300,
+    tabs: true,
+    found: 'the simulator did not tell a displaced leading tab that it had lost its connections'
+  },
+  {
+    seed: 7400501,
+    operations: 300,
+    tabs: true,
+    found: 'an earlier delete hid an entry again, when the edit behind it had succeeded'
   }
 ]
