@@ -118,6 +118,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/operations/',
     'support/prometheus-text.ts',
     'store/device/backup-format.ts',
+    'store/device/backup-reader.ts',
     'store/input/secret.ts',
     'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/make-folder.ts',

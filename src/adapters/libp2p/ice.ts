@@ -2,10 +2,7 @@
  * STUN and TURN: their configuration, and what the candidates that they give say about this
  * device's network (RFC 8445).
  */
-import type { Connection } from '@libp2p/interface'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
-import { optionalPart, optionalParts } from './patches/private-parts.ts'
-import type { TransportSet } from './transport-set.ts'
 
 const gatherTimeoutMs = 5_000
 
@@ -21,17 +18,11 @@ export function rtcOptions(servers: () => Promise<readonly IceServer[]>): {
   return { rtcConfiguration: async () => rtcConfiguration(await servers()) }
 }
 
-/** Why WebRTC fails, as far as this end can tell. */
+/** Why WebRTC fails, as far as a browser can tell. */
 export async function iceObstacle(
   servers: readonly IceServer[],
-  platform: TransportSet['platform'],
   signal: AbortSignal
 ): Promise<Obstacle> {
-  if (platform === 'nodejs')
-    return {
-      reason: 'no-path',
-      message: 'WebRTC found no path. Give this peer an address that the other can dial.'
-    }
   try {
     return judgeCandidates(servers, await candidateTypes(servers, signal))
   } catch {
@@ -98,32 +89,4 @@ async function candidateTypes(
     stopped.removeEventListener('abort', end)
     probe.close()
   }
-}
-
-/** The fields of WebRTC's statistics that name the path in use. */
-interface PathStats {
-  readonly selectedCandidatePairId?: string
-  /** Firefox marks the pair itself. */
-  readonly selected?: boolean
-  readonly localCandidateId?: string
-  readonly remoteCandidateId?: string
-  readonly candidateType?: string
-}
-
-/** True when either end of a WebRTC connection sends through a TURN server. */
-export async function usesTurn(connection: Connection): Promise<boolean> {
-  const carrier = optionalPart<{ readonly maConn: unknown }>(
-    optionalParts.connection,
-    connection
-  )?.maConn
-  const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(
-    optionalParts.webRtcConnection,
-    carrier
-  )
-  const report = await webRtc?.peerConnection.getStats().catch(() => undefined)
-  const stats = new Map<string | undefined, PathStats>(report)
-  return [...stats.values()]
-    .map(each => (each.selected === true ? each : stats.get(each.selectedCandidatePairId)))
-    .flatMap(pair => [pair?.localCandidateId, pair?.remoteCandidateId])
-    .some(id => stats.get(id)?.candidateType === 'relay')
 }

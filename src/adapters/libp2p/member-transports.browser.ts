@@ -4,6 +4,7 @@ import { rtcOptions } from './ice.ts'
 import { relayTransport } from './mesh.ts'
 import type { TransportFactory, TransportNeeds } from './transport-set.ts'
 
+export { iceObstacle } from './ice.ts'
 export { createMesh } from './mesh.ts'
 
 export function memberTransports(

@@ -1,6 +1,6 @@
 /**
- * What members need of libp2p to reach each other: identify, gossip and relays. A client only dials
- * servers, so it runs without this, and its page does not load it.
+ * What members need of libp2p to reach each other: addresses, identify, gossip and relays. A client
+ * only dials servers, so it runs without this, and its page does not load it.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'
@@ -10,6 +10,8 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../core/identifiers.ts'
 import { gossipService, gossipTopic, joinGossip } from './gossip.ts'
+import { listenOnAll } from './listening.ts'
+import { announcedAddresses, ownAddresses } from './own-addresses.ts'
 import { withoutLastHeartbeat } from './patches/leftover-timers.ts'
 import { requiredPart, requiredParts } from './patches/private-parts.ts'
 import { relayServer } from './relay-server.ts'
@@ -44,6 +46,7 @@ export function createMesh(needs: MeshNeeds): Mesh {
 
 class MemberMesh implements Mesh {
   readonly services: Mesh['services']
+  readonly announce: readonly string[]
   readonly #needs: MeshNeeds
   readonly #topic: string
   #started:
@@ -57,6 +60,7 @@ class MemberMesh implements Mesh {
 
   constructor(needs: MeshNeeds) {
     this.#needs = needs
+    this.announce = announcedAddresses(needs.peerId, needs.announce, needs.logger)
     this.#topic = gossipTopic(needs.cluster)
     const gossip = gossipService(this.#topic, needs.isAdmitted, needs.isClient)
     this.services = {
@@ -85,6 +89,14 @@ class MemberMesh implements Mesh {
     this.#started = { gossip, identify, store, relays }
     libp2p.addEventListener('peer:identify', event => this.#identified(event.detail))
     joinGossip(gossip, this.#topic, this.#needs.gossiped)
+  }
+
+  listen(manager: TransportManager, earlier: readonly string[]): Promise<void> {
+    return listenOnAll(manager, this.#needs.listen, earlier, this.#needs.logger)
+  }
+
+  addresses(libp2p: Libp2p): readonly string[] {
+    return ownAddresses(this.#needs.peerId, libp2p.getMultiaddrs().map(String))
   }
 
   meet(connection: Connection): void {

@@ -5,7 +5,7 @@
  *     session        one connection: hello exchange and lanes
  *     session-table  which session of a peer is used
  *     supervisor     which peers to dial, again and again
- *     mesh           only for a member: gossip, and being reachable through relays
+ *     mesh           only for a member: listening, gossip, and being reachable through relays
  *
  * It promises what the port promises, which is little: a message may be lost. It never invents,
  * changes or merges one.
@@ -36,17 +36,14 @@ import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './dialling/connection-supervisor.ts'
 import { Dialler, isLasting } from './dialling/dialler.ts'
 import { DistantPeers } from './dialling/distant-peers.ts'
-import { PeerEntrance } from './admission/entrance.ts'
 import { foreignBytesError, hasForeignBytes } from './patches/foreign-bytes.ts'
 import { laneProtocols } from './sessions/frame.ts'
 import { sessionBytes, type Hello } from './sessions/hello.ts'
 import { startHost, type Host } from './host.ts'
 import { trustMuxer } from './patches/muxer.ts'
-import { ownAddresses } from './own-addresses.ts'
 import { reachOf, type Reach } from './reach.ts'
 import { Session, type SessionEvents } from './sessions/session.ts'
 import { SessionTable } from './sessions/session-table.ts'
-import { Strangers } from './admission/strangers.ts'
 import type { Mesh, TransportSet } from './transport-set.ts'
 
 export interface Libp2pNetworkOptions {
@@ -132,7 +129,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #mesh: Mesh | undefined
   #handlers: NetworkHandlers | undefined
   #stopping: Promise<void> | undefined
-  readonly #strangers: Strangers
   #isCut = false
   #isLocal = false
   #sessionsSeen = 0
@@ -148,7 +144,6 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       startedMs: Math.max(0, Math.floor(options.clock.wallMs())),
       session: toHex(options.random.bytes(sessionBytes))
     }
-    this.#strangers = new Strangers(options.clock)
     this.#table = new SessionTable(this.peerId, options.clock, {
       connected: peer => this.#connected(peer),
       disconnected: peer => this.#disconnected(peer)
@@ -163,19 +158,14 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#handlers !== undefined)
       throw new StoreError('ERR_INTERNAL', 'A network is started once.')
     this.#handlers = handlers
-    const { seed, transports, logger, iceServers = async () => [] } = this.#options
-    const entrance = new PeerEntrance(
-      this.#options,
-      this.#strangers,
-      peer => handlers.edgeAddresses?.(peer as PeerId) ?? []
-    )
+    const { transports, iceServers = async () => [] } = this.#options
     const connectionsMax = this.#connectionsMax
     const isCut = (): boolean => this.#isCut || hasForeignBytes()
     const isAdmitted = (peer: PeerId): boolean => this.#table.current(peer) !== undefined
     const admission = async ({ id }: Connection): Promise<void> =>
       this.#sessions.get(id)?.ready ?? Promise.reject(notInUse())
     const isClient = (peer: PeerId): boolean => handlers.clients?.has(peer) === true
-    const judges = { isCut, isClient, admission, entrance }
+    const judges = { isCut, isClient, admission }
     const role = handlers.isClient === true ? 'client' : 'member'
     if (role === 'member')
       this.#mesh = await transports.loadMesh({
@@ -187,11 +177,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         reserved: () => this.#updateAddresses()
       })
     const host = await startHost({
-      seed,
-      listen: this.#options.listen,
-      announce: entrance.announce,
-      transports,
-      logger,
+      ...this.#options,
+      announce: this.#mesh?.announce ?? [],
+      edgeAddresses: peer => handlers.edgeAddresses?.(peer as PeerId) ?? [],
       connectionsMax,
       iceServers,
       webSocketPaths: this.#dialler.webSocketPaths,
@@ -204,7 +192,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       if (this.#stopping !== undefined)
         throw new StoreError('ERR_CLOSED', 'The network was stopped while it started.')
       await this.#attach(host)
-      await host.listen(this.#options.listen, this.#options.earlier ?? [])
+      await this.#mesh?.listen(host.manager, this.#options.earlier ?? [])
     } catch (error) {
       await this.stop()
       await host.libp2p.stop()
@@ -339,7 +327,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       return connection.abort(new StoreError('ERR_CLOSED', 'The network was cut or stopped.'))
     const peer = asPeerId(connection.remotePeer.toString())
     const [host, port] = endpointOf(connection.remoteAddr)
-    this.#strangers.secured(host, Number(port))
+    this.#host?.strangers?.secured(host, Number(port))
     const { clock, transports } = this.#options
     const session = new Session(
       peer,
@@ -371,7 +359,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #admitted(session: Session, connection: Connection): void {
     const [host, port] = endpointOf(connection.remoteAddr)
-    this.#strangers.admitted(host, Number(port), session.peer)
+    this.#host?.strangers?.admitted(host, Number(port), session.peer)
     trustMuxer(connection)
     this.#table.opened(session)
     if (this.#table.current(session.peer) === session)
@@ -465,7 +453,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #updateAddresses(): void {
     if (this.#host === undefined || this.#stopping !== undefined) return
-    const addresses = ownAddresses(this.peerId, this.#host.libp2p.getMultiaddrs().map(String))
+    const addresses = this.#mesh?.addresses(this.#host.libp2p) ?? []
     if (addresses.join() === this.#addresses.join()) return
     this.#addresses = addresses
     this.#handlers?.addresses(addresses)

@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { addressBytesMax, memberAddressesMax } from '../../core/limits.ts'
+import type { Logger } from '../../ports/logger.ts'
 import {
   inDialOrder,
   isLoopbackAddress,
@@ -32,10 +33,24 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
 }
 
 /**
- * An address to announce without the peer id at its end, if that is not `self`: a peer on a new
- * disk has a new id.
+ * The addresses to announce, each without the peer id at its end if that is not `self`: a peer on a
+ * new disk has a new id.
  */
-export function withoutOtherPeer(text: string, self: PeerId): string {
+export function announcedAddresses(
+  self: PeerId,
+  texts: readonly string[],
+  logger: Logger | undefined
+): readonly string[] {
+  const announced = texts.map(text => withoutOtherPeer(text, self))
+  for (const reason of texts.filter(text => !announced.includes(text)))
+    logger?.warn(
+      'an address in announce ends in the id of another peer, so this peer publishes its own: leave the id out',
+      { reason }
+    )
+  return announced
+}
+
+function withoutOtherPeer(text: string, self: PeerId): string {
   const peer = parseAddress(text)?.peer
   return peer === undefined || peer === self ? text : text.slice(0, text.lastIndexOf('/p2p/'))
 }

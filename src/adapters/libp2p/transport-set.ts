@@ -11,9 +11,10 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ParsedAddress } from './addresses.ts'
 import type { EarlyDial } from './dialling/early-dial.ts'
 import type { Logger } from '../../ports/logger.ts'
+import type { Metrics } from '../../ports/metrics.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
-import type { Stranger } from './admission/strangers.ts'
+import type { Stranger, Strangers } from './admission/strangers.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
@@ -33,28 +34,46 @@ export interface Entrance {
   readonly proxies?: readonly string[] | undefined
 }
 
+export interface EntranceNeeds {
+  readonly peerId: PeerId
+  /** The addresses to publish. */
+  readonly announce: readonly string[]
+  readonly proxies?: readonly string[]
+  readonly isLocalOnly?: boolean
+  /** The addresses of another durable member; none for anybody else. */
+  readonly edgeAddresses: (peer: string) => readonly string[]
+  readonly clock: Clock
+  readonly logger?: Logger
+  readonly metrics?: Metrics
+}
+
 /** What the transports of one peer are made with. */
-export interface TransportNeeds {
+export interface TransportNeeds extends EntranceNeeds {
   readonly seed: Uint8Array
   /** The addresses that it will listen on. They decide which transports are loaded at the start. */
   readonly listen: readonly string[]
   /** A client only dials. */
   readonly role: 'client' | 'member'
-  readonly entrance: Entrance
   readonly iceServers: () => Promise<readonly IceServer[]>
   /**
    * The path below which a server that was joined by its URL takes WebSockets, by its origin such
    * as `wss://shop.example`.
    */
   readonly webSocketPaths: ReadonlyMap<string, string>
-  readonly logger: Logger | undefined
+}
+
+export interface Transports {
+  readonly factories: readonly TransportFactory[]
+  /** Only where the platform listens on sockets. */
+  readonly strangers?: Pick<Strangers, 'secured' | 'admitted'>
 }
 
 /** Everything about a platform that the network needs. */
 export interface TransportSet {
-  readonly platform: 'nodejs' | 'browser'
   /** Loads the transports that work here; one that is missing is logged and left out. */
-  load(needs: TransportNeeds): Promise<readonly TransportFactory[]>
+  load(needs: TransportNeeds): Promise<Transports>
+  /** Why WebRTC has not replaced a relayed connection, as far as this end can tell. */
+  iceObstacle(servers: readonly IceServer[], signal: AbortSignal): Promise<Obstacle>
   /** Not called for a client. */
   loadMesh(needs: MeshNeeds): Promise<Mesh>
   /**
@@ -94,8 +113,10 @@ export interface TransportManager {
 }
 
 export interface MeshNeeds {
+  readonly peerId: PeerId
   readonly cluster: string
   readonly listen: readonly string[]
+  readonly announce: readonly string[]
   /** Forward connections for others. */
   readonly relay: boolean
   readonly clock: Clock
@@ -110,11 +131,19 @@ export interface MeshNeeds {
   readonly reserved: () => void
 }
 
-/** Gossip and relays among members: see `mesh.ts`. */
+/** Listening, gossip and relays among members: see `mesh.ts`. */
 export interface Mesh {
   /** What the host must be made with. */
   readonly services: NonNullable<Libp2pOptions['services']>
+  readonly announce: readonly string[]
+  /** The addresses at which others can dial this peer, best first. */
+  addresses(libp2p: Libp2p): readonly string[]
   start(libp2p: Libp2p, manager: TransportManager): void
+  /**
+   * Listens on each address; rejects with `ERR_LISTEN` at the first that cannot be bound. Where any
+   * port will do, one of the `earlier` addresses is tried first.
+   */
+  listen(manager: TransportManager, earlier: readonly string[]): Promise<void>
   /** Asks an admitted member whether it gossips, and relays. Gossip with it begins only then. */
   meet(connection: Connection): void
   publish(bytes: Uint8Array): void

@@ -18,7 +18,6 @@ export function browserTransports(
   early?: EarlyDial
 ): TransportSet {
   return {
-    platform: 'browser',
     connectionsMax: connectionsMaxBrowser,
     early,
     barrier,
@@ -26,6 +25,7 @@ export function browserTransports(
     onOffline,
     isOffline: () => !navigator.onLine,
     afterTurn,
+    iceObstacle: async (servers, signal) => (await loadMembers()).iceObstacle(servers, signal),
     loadMesh: async needs => (await loadMembers()).createMesh(needs),
     load: async ({ role, iceServers, webSocketPaths }) => {
       // The protocol has just started in this task. With the start of libp2p, it would hold a page
@@ -33,10 +33,11 @@ export function browserTransports(
       if ('indexedDB' in globalThis) await new Promise<void>(afterTurn)
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
-      return [
+      const factories = [
         sturdyWebSockets(webSocketPaths, early),
         ...(role === 'member' ? await others() : [transportOnDemand(needsMemberTransport, others)])
       ]
+      return { factories }
     }
   }
 }

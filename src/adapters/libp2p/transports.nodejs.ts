@@ -5,54 +5,62 @@
 import { tcp } from '@libp2p/tcp'
 import { connectionsMaxNodejs } from '../../core/limits.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
+import { PeerEntrance } from './admission/entrance.ts'
+import { Strangers } from './admission/strangers.ts'
 import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards.nodejs.ts'
 import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
 import { createMesh, relayTransport } from './mesh.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
-import type { TransportFactory, TransportNeeds, TransportSet } from './transport-set.ts'
+import type { Entrance, TransportFactory, TransportNeeds, TransportSet } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
 
 /** Transports for Node.js. */
 export const nodejsTransports: TransportSet = {
-  platform: 'nodejs',
   noiseCrypto: nodejsNoiseCrypto,
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
+  iceObstacle: async () => ({
+    reason: 'no-path',
+    message: 'WebRTC found no path. Give this peer an address that the other can dial.'
+  }),
   loadMesh: async needs => createMesh(needs),
   load: async needs => {
-    const { entrance, webSocketPaths } = needs
+    const strangers = new Strangers(needs.clock)
+    const entrance = new PeerEntrance(needs, strangers)
     allowUnrefOfChannels()
-    return [
-      guardedWebSockets(sturdyWebSockets(webSocketPaths), entrance),
+    const factories = [
+      guardedWebSockets(sturdyWebSockets(needs.webSocketPaths), entrance),
       guardedTcp(tcp(), entrance),
-      ...(await beyondSockets(needs))
+      ...(await beyondSockets(needs, entrance))
     ]
+    return { factories, strangers }
   }
 }
 
 /** Loading WebRTC takes hundreds of milliseconds, and most peers never need it. */
-async function beyondSockets(needs: TransportNeeds): Promise<readonly TransportFactory[]> {
+async function beyondSockets(
+  needs: TransportNeeds,
+  entrance: Entrance
+): Promise<readonly TransportFactory[]> {
   if (needs.role === 'client') {
-    const both = async () => [relayTransport(), ...(await loadWebRtc(needs))]
+    const both = async () => [relayTransport(), ...(await loadWebRtc(needs, entrance))]
     return [transportOnDemand(needsMemberTransport, both)]
   }
   return needs.listen.some(isWebRtc)
-    ? [relayTransport(), ...(await loadWebRtc(needs))]
-    : [relayTransport(), transportOnDemand(isWebRtc, () => loadWebRtc(needs))]
+    ? [relayTransport(), ...(await loadWebRtc(needs, entrance))]
+    : [relayTransport(), transportOnDemand(isWebRtc, () => loadWebRtc(needs, entrance))]
 }
 
 /**
  * WebRTC needs a native module that does not exist for every platform; a peer without it still has
  * the others.
  */
-async function loadWebRtc({
-  logger,
-  entrance,
-  iceServers,
-  seed
-}: TransportNeeds): Promise<readonly TransportFactory[]> {
+async function loadWebRtc(
+  { logger, iceServers, seed }: TransportNeeds,
+  entrance: Entrance
+): Promise<readonly TransportFactory[]> {
   try {
     // Next.js bundles this file for its server, and would fail on the native module.
     const { webRTC, webRTCDirect } = await import(/* webpackIgnore: true */ '@libp2p/webrtc')

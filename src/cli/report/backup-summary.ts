@@ -1,6 +1,7 @@
 /** What `backup` and `restore` show of a backup. */
 import { StoreError } from '../../core/errors.ts'
-import { copiesIn, readBackup } from '../../store/device/backup-format.ts'
+import { copiesIn } from '../../store/device/backup-format.ts'
+import { readBackup } from '../../store/device/backup-reader.ts'
 import { pairs } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 

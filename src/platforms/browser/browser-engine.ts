@@ -21,12 +21,12 @@ import type { OtherTabs, Platform } from '../../store/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/tabs/leader.ts'
 import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 import type * as MemberTransports from '../../adapters/libp2p/member-transports.browser.ts'
-import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
+import type { MemberCode, PeerPlatform } from '../../store/service/member-code.ts'
 
 /** Fetches `browser-member.ts`. */
 export type LoadMember = () => Promise<
   typeof MemberTransports & {
-    readonly MemberPeer: typeof MemberPeer
+    readonly memberCode: MemberCode
     readonly clusterKey: Platform['clusterKey']
   }
 >
@@ -35,7 +35,7 @@ export type LoadMember = () => Promise<
 export function browserPlatform(
   loadMember: LoadMember,
   clock?: ReturnType<typeof workerClock>
-): Platform {
+): PeerPlatform {
   const page = pageParts(clock)
   return { ...page, ...engineParts(page, loadMember), offeredBytes }
 }
@@ -64,7 +64,7 @@ export function engineParts(
         clock,
         random
       }),
-    loadMemberPeer: async () => (await loadMember()).MemberPeer,
+    loadMemberCode: async () => (await loadMember()).memberCode,
     clusterKey: async (secret, cluster) => (await loadMember()).clusterKey(secret, cluster),
     isLocal,
     checkAddress: address =>
@@ -91,7 +91,7 @@ export function prepareToLead(
 ): (term: Term) => Promise<Leader> {
   const { clusterKey, ...others } = browserPlatform(loadMember, clock)
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
-  const platform: Platform = {
+  const platform: PeerPlatform = {
     ...others,
     clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
     // In the first release each further tab had a database of its own, which may still hold writes.

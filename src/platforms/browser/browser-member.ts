@@ -4,5 +4,9 @@
  */
 export * from './browser-engine.ts'
 export { clusterKey } from '../../adapters/identity/cluster-key.ts'
-export { createMesh, memberTransports } from '../../adapters/libp2p/member-transports.browser.ts'
-export { MemberPeer } from '../../protocol/roles/member-peer.ts'
+export {
+  createMesh,
+  iceObstacle,
+  memberTransports
+} from '../../adapters/libp2p/member-transports.browser.ts'
+export { memberCode } from '../../store/service/member-code.ts'

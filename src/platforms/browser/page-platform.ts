@@ -7,11 +7,14 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { workerClock } from '../../adapters/system/worker-clock.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { Platform } from '../../store/runtime/platform.ts'
+import type { PeerPlatform } from '../../store/service/member-code.ts'
 import { browserDefaults } from './browser-defaults.ts'
 
-export type PageParts = Pick<Platform, 'defaults' | 'clock' | 'random' | 'storage' | 'onGoodbye'>
-export type EngineParts = Omit<Platform, keyof PageParts>
+export type PageParts = Pick<
+  PeerPlatform,
+  'defaults' | 'clock' | 'random' | 'storage' | 'onGoodbye'
+>
+export type EngineParts = Omit<PeerPlatform, keyof PageParts>
 
 export function pageParts(clock: ReturnType<typeof workerClock> = workerClock()): PageParts {
   return {
@@ -38,7 +41,7 @@ export function pageParts(clock: ReturnType<typeof workerClock> = workerClock())
  */
 export function platformBefore(
   engineParts: (page: PageParts) => EngineParts | undefined
-): Platform {
+): PeerPlatform {
   const page = pageParts()
   const parts = (): EngineParts => engineParts(page) ?? notLoadedYet()
   return {
@@ -46,7 +49,7 @@ export function platformBefore(
     verifier: { verify: (...signed) => parts().verifier.verify(...signed) },
     identity: seed => parts().identity(seed),
     network: settings => parts().network(settings),
-    loadMemberPeer: () => parts().loadMemberPeer(),
+    loadMemberCode: () => parts().loadMemberCode(),
     clusterKey: (secret, cluster) => parts().clusterKey(secret, cluster),
     isLocal: address => parts().isLocal(address),
     checkAddress: address => parts().checkAddress(address)

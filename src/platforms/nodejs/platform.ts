@@ -11,12 +11,11 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
-import { MemberPeer } from '../../protocol/roles/member-peer.ts'
+import { memberCode, type PeerPlatform } from '../../store/service/member-code.ts'
 import { rowMigration } from '../../store/disk/row-format.ts'
-import type { Platform } from '../../store/runtime/platform.ts'
 
 /** The Node.js platform. */
-export function nodejsPlatform(): Platform {
+export function nodejsPlatform(): PeerPlatform {
   rowMigration.provide(() => import('../../store/disk/migration/migration.ts'))
   const clock = systemClock()
   const random = systemRandom()
@@ -40,7 +39,7 @@ export function nodejsPlatform(): Platform {
     },
     network: settings =>
       libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
-    loadMemberPeer: async () => MemberPeer,
+    loadMemberCode: async () => memberCode,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),
     isLocal,

@@ -11,7 +11,7 @@ import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
-import { MemberPeer } from '../../protocol/roles/member-peer.ts'
+import { memberCode, type PeerPlatform } from '../../store/service/member-code.ts'
 import { issuedTicket } from '../../store/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -19,7 +19,6 @@ import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { PublicPeer } from '../../store/peer.ts'
-import type { Platform } from '../../store/runtime/platform.ts'
 import { startPeer } from '../../store/service/start.ts'
 
 /** Options of {@link TestCluster.device}. */
@@ -136,7 +135,7 @@ export async function testCluster(): Promise<TestCluster> {
   }
 }
 
-function memoryPlatform(): Platform {
+function memoryPlatform(): PeerPlatform {
   const hub = memoryHub()
   return {
     defaults: {
@@ -149,7 +148,7 @@ function memoryPlatform(): Platform {
     },
     clock: systemClock(),
     random: systemRandom(),
-    loadMemberPeer: async () => MemberPeer,
+    loadMemberCode: async () => memberCode,
     verifier: ed25519Verifier,
     identity: ed25519Identity,
     storage: () => memoryStorage(),

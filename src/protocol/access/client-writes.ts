@@ -6,10 +6,7 @@
  * honest client has read a write that this copy still lacks, the new sibling names that write's
  * request, which hides it (`record.ts`).
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { sha256 } from '../../core/bytes/hash.ts'
-import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import type { Actor, PeerId } from '../../core/identifiers.ts'
 import { unconfirmedDot } from '../../core/versions/beginning.ts'
 import {
   counterOf,
@@ -22,6 +19,7 @@ import { compareDots, unknownDot, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
 import type { Task } from '../machine/task.ts'
+import { isMintedBy } from './client-dots.ts'
 
 /**
  * A place in a list whose size a grant bounds, to be released when the write has ended. Or why
@@ -35,20 +33,6 @@ export interface ListPlaces {
 
 /** In the year 2109. Later writes need room above it. */
 const wallTimeMax = 2 ** 52
-
-/**
- * A minting id that owners can tell to be this client's: 3 bytes of `random`, and 5 of a hash over
- * them and the peer id.
- */
-export function clientMintingId(client: PeerId, random: ReplicaId): ReplicaId {
-  const salt = random.slice(0, 6)
-  return (salt +
-    toHex(sha256(encodeUtf8(`dynamesh minting id ${salt} ${client}`)).subarray(0, 5))) as ReplicaId
-}
-
-export function isMintedBy(client: PeerId, actor: Actor): boolean {
-  return clientMintingId(client, replicaOf(actor)) === replicaOf(actor)
-}
 
 /** The part of what a client says it has seen that `copy` confirms. */
 export function confirmedSeen(client: PeerId, { context, writes }: Seen, copy: StoredRecord): Seen {
@@ -112,12 +96,4 @@ function confirmedWrites(
   const isKnown = (dot: Dot): boolean =>
     compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
   return writes.map(write => (isKnown(write.dot) ? write : { ...write, dot: unconfirmedDot }))
-}
-
-/**
- * True for a write that a client had read, and that the coordinator of its successor did not know.
- * No context covers it.
- */
-export function isUnconfirmed({ dot }: SupersededWrite): boolean {
-  return dot.actor === unconfirmedDot.actor
 }

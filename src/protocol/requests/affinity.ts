@@ -10,7 +10,9 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { lingerMsMax } from './spare-copies.ts'
+
+/** The longest that a coordinator lets a spare copy wait for the next put of a stream. */
+export const lingerMsMax = 25
 
 export const affinityMs = 500
 

@@ -31,7 +31,8 @@ import type { MessageOf, PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
-import { lingerMsMax, type SpareCopies } from './spare-copies.ts'
+import { lingerMsMax } from './affinity.ts'
+import type { SpareCopies } from './spare-copies.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
 const smallValueBytesMax = 4096

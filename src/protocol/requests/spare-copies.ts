@@ -12,9 +12,8 @@ import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { none } from '../../core/containers/short-list.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
+import { lingerMsMax } from './affinity.ts'
 
-/** The longest that a spare copy waits. */
-export const lingerMsMax = 25
 /** Up to that, the pause between two batches is this many reply times of their peer. */
 const lingerInReplyTimes = 4
 

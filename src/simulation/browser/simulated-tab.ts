@@ -11,7 +11,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { checkPeerOptions } from '../../store/input/options.ts'
 import * as outbox from '../../store/outbox/stored-overlay.ts'
 import { PublicPeer } from '../../store/peer.ts'
-import type { Platform } from '../../store/runtime/platform.ts'
+import type { PeerPlatform } from '../../store/service/member-code.ts'
 import { pause } from '../../store/runtime/wait.ts'
 import { libraryVersion } from '../../store/tabs/channel.ts'
 import { lead, type Term } from '../../store/tabs/leader.ts'
@@ -156,7 +156,7 @@ export class SimulatedTab implements Recipient {
   }
 
   /** Returns the platform of the peer for this term. */
-  #beginTerm(platform: Platform, { lease }: Term): Platform {
+  #beginTerm(platform: PeerPlatform, { lease }: Term): PeerPlatform {
     if (!lease.aborted) {
       this.#lease = lease
       this.onTerm('begins')

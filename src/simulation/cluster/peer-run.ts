@@ -15,13 +15,13 @@ import type { Storage } from '../../ports/storage.ts'
 import type { Effect, PutOutcome } from '../../protocol/machine/effect.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
-import { MemberPeer } from '../../protocol/roles/member-peer.ts'
+import { memberCode, type PeerPlatform } from '../../store/service/member-code.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { PublicPeer } from '../../store/peer.ts'
 import { startPeer } from '../../store/service/start.ts'
-import type { Inspection, JoiningNetwork, Platform } from '../../store/runtime/platform.ts'
+import type { Inspection, JoiningNetwork } from '../../store/runtime/platform.ts'
 import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
 import { simulatedInFlightMax, type SimulatedPeerParts } from './peer-parts.ts'
@@ -146,7 +146,7 @@ export class PeerRun {
     }
   }
 
-  platform(): Platform {
+  platform(): PeerPlatform {
     const { peer, neighboursMax, partBytesMax, shared } = this.#host.parts
     const { clock } = this.#host
     return {
@@ -171,7 +171,7 @@ export class PeerRun {
       identity: () => simulatedSigner(peer),
       storage: () => this.#storage(),
       network: () => this.#network(),
-      loadMemberPeer: async () => MemberPeer,
+      loadMemberCode: async () => memberCode,
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
       inspector: ringPeer =>
         this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer),

@@ -9,7 +9,6 @@ import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'
 import type { EvictResult } from '../api/members.ts'
-import { mustBeOperator } from './revoking.ts'
 
 export async function evict(
   { calls, driver, ringPeer }: Run,
@@ -17,7 +16,6 @@ export async function evict(
   isForced: boolean,
   signal: AbortSignal | undefined
 ): Promise<EvictResult> {
-  mustBeOperator(ringPeer, 'evict')
   const member = evictable(ringPeer, name, isForced)
   const { peerId } = member
   if (isGone(member.status)) return { peerId, changed: false }

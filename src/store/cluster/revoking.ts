@@ -1,20 +1,13 @@
-/** The calls `revoke` and `expireTickets`. */
+/** The calls `revoke` and `expireTickets`, of a peer that is known to be an operator. */
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { cutoffsMax, revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { Run } from '../engine/run.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../api/access.ts'
 
 const replaceSecret =
   'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
-
-/** @throws `ERR_FORBIDDEN` */
-export function mustBeOperator({ gate, membership }: RingPeer, call: string): void {
-  if (!gate.isOperator(membership.record?.ticket))
-    throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
-}
 
 export async function revoke(
   run: Run,
@@ -29,7 +22,6 @@ export async function revoke(
       'ERR_SECRET_REQUIRED',
       'This cluster lets everybody in, so nobody can be revoked. Give it a secret or an authority.'
     )
-  mustBeOperator(ringPeer, 'revoke')
   const peerId = isKeyId(name) ? (name as PeerId) : memberNamed(ringPeer.view.all(), name).peerId
   if (peerId === ringPeer.self)
     throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', {
@@ -66,7 +58,6 @@ export async function expireTickets(
       'ERR_CONFIG',
       'expireTickets needs a cluster with an authority: no other has clients with tickets.'
     )
-  mustBeOperator(ringPeer, 'expireTickets')
   if (!isKeyId(name))
     throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
   const peerId = name as PeerId

@@ -7,9 +7,10 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { transferHintsMax } from '../../core/limits.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import { copiesIn, readBackup, type BackupEntry, type BackupHead } from './backup-format.ts'
+import { copiesIn, type BackupEntry, type BackupHead } from './backup-format.ts'
+import { readBackup } from './backup-reader.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../api/device.ts'
-import { isMemberRun, type Run } from '../engine/run.ts'
+import type { MemberRun, Run } from '../engine/run.ts'
 import {
   gravesDelivered,
   restoreGraves,
@@ -21,16 +22,11 @@ import type { Requests } from '../requests/requests.ts'
 import { RestorePause } from './restore-pause.ts'
 
 export async function importBackup(
-  parts: Run,
+  parts: MemberRun,
   requests: Requests,
   source: BackupSource,
   { stale, signal }: ImportOptions
 ): Promise<ImportResult> {
-  if (!isMemberRun(parts))
-    throw new StoreError(
-      'ERR_FORBIDDEN',
-      'Owners take only its own writes from a client. Import the backup through a server.'
-    )
   let [copies, skipped] = [0, 0]
   let hasBegun = false
   const pause = new RestorePause(parts, requests)

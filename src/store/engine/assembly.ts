@@ -10,32 +10,21 @@ import { isGone } from '../../core/members/member-status.ts'
 import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
-import type { Storage } from '../../ports/storage.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
 import { startOfRun } from '../../protocol/membership/settling.ts'
 import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
-import { ClientPeer } from '../../protocol/roles/client-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../../support/text.ts'
-import { hasCopies, ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
+import type { ForwardingParts, ForwardingRole } from './forwarding/parts.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf } from './connectivity.ts'
-
-/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
-export async function loadRole(
-  platform: Platform,
-  storage: Storage,
-  state: StorageState,
-  isClient: boolean
-): Promise<Role> {
-  return isClient && !(await hasCopies(storage, state)) ? ClientPeer : platform.loadMemberPeer()
-}
 
 type Role = new (options: RingPeerOptions) => RingPeer
 
@@ -128,7 +117,8 @@ export function createNetwork(
     ringPeer
   }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
   seed: Uint8Array,
-  join: readonly string[]
+  join: readonly string[],
+  roleOf: (parts: ForwardingParts) => ForwardingRole
 ): ForwardingNetwork {
   const network = platform.network({
     seed,
@@ -149,7 +139,8 @@ export function createNetwork(
     network,
     ringPeer,
     clock: platform.clock,
-    random: platform.random
+    random: platform.random,
+    roleOf
   })
 }
 

@@ -54,6 +54,11 @@ export class Protocol {
     return this.#peer.gate.isClient
   }
 
+  /** True for a peer that may evict and revoke others. */
+  get isOperator(): boolean {
+    return this.#peer.gate.isOperator(this.#peer.membership.record?.ticket)
+  }
+
   /** True from the beginning of this peer's departure on. */
   get isLeaving(): boolean {
     return this.#peer.status === 'leaving' || this.#peer.status === 'left'

@@ -30,7 +30,8 @@ export interface Describer {
 interface Audience {
   readonly watchers: Watchers
   readonly reclaimer: SpaceReclaimer
-  readonly expiry: Expiry
+  /** A client has none. */
+  readonly expiry: Expiry | undefined
   /** Whoever keeps copies beside the replica. */
   readonly copies: { replicaStored(change: Extract<ProtocolEvent, { type: 'key-changed' }>): void }
   readonly describe: Describer
@@ -91,7 +92,7 @@ export function reporter(
     switch (event.type) {
       case 'key-changed':
         copies.replicaStored(event)
-        expiry.stored(event.record)
+        expiry?.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()

@@ -13,7 +13,7 @@ import { contextTokenActorsMax } from '../../core/limits.ts'
 import { covers, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { descends } from '../../core/versions/order.ts'
-import { clientMintingId } from '../../protocol/access/client-writes.ts'
+import { clientMintingId } from '../../protocol/access/client-dots.ts'
 import { utf8 } from '../../support/text.ts'
 import type { OutboxEntry } from './entry.ts'
 

@@ -109,8 +109,6 @@ export interface Platform {
   identity(seed: Uint8Array): Identity
   storage(name: string, bytesMax: number | undefined): Storage
   network(settings: NetworkSettings): JoiningNetwork
-  /** The owners' side of the protocol. A page fetches it only for a peer that needs it. */
-  loadMemberPeer(): Promise<typeof MemberPeer>
   /** Derives the cluster key from a secret. */
   clusterKey(secret: string, cluster: string): Promise<Identity>
   /** True for a loopback address, or an address via relays reached over loopback. */

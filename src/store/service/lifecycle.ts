@@ -24,6 +24,7 @@ import type { Watchers } from '../engine/reporter.ts'
 import { whileAdvancing } from '../runtime/progress.ts'
 import { within } from '../runtime/wait.ts'
 import { statusOf } from '../cluster/status.ts'
+import type { MemberCode } from './member-code.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 
 /** How long requests in flight may make no progress when the peer stops or loses its storage. */
@@ -38,6 +39,8 @@ export interface Started {
   readonly outbox: Outbox
   readonly reads: Reads
   readonly watchers: Watchers
+  /** A client does without it. */
+  readonly memberCode: MemberCode | undefined
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
@@ -114,6 +117,10 @@ export class Lifecycle {
 
   get watchers(): Watchers {
     return this.#started.watchers
+  }
+
+  get memberCode(): MemberCode | undefined {
+    return this.#started.memberCode
   }
 
   get ticketSources(): TicketSources {

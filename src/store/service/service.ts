@@ -5,14 +5,11 @@
 import { StoreError } from '../../core/errors.ts'
 import type { ImportOptions } from '../api/device.ts'
 import type { SyncState } from '../api/sync.ts'
-import { evict } from '../cluster/eviction.ts'
-import { expireTickets, revoke } from '../cluster/revoking.ts'
 import { keysOf } from '../cluster/status.ts'
 import { exportBackup } from '../device/export.ts'
-import { importBackup } from '../device/import.ts'
 import type { PartCount, PartsQuestion } from '../device/tab-parts.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
-import type { Run } from '../engine/run.ts'
+import { isMemberRun, type Run } from '../engine/run.ts'
 import type {
   CheckedChanges,
   CheckedForgetting,
@@ -40,6 +37,7 @@ import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
+import type { MemberCode } from './member-code.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
 
@@ -174,11 +172,18 @@ export function serviceOf(peer: Lifecycle) {
     import: async (
       caller: AskedCaller<void, Uint8Array | undefined>,
       stale: ImportOptions['stale']
-    ) =>
-      importBackup(running(), peer.requests, chunksFrom(peer, caller), {
+    ) => {
+      const [run, { memberCode }] = [running(), peer]
+      if (memberCode === undefined || !isMemberRun(run))
+        throw new StoreError(
+          'ERR_FORBIDDEN',
+          'Owners take only its own writes from a client. Import the backup through a server.'
+        )
+      return memberCode.importBackup(run, peer.requests, chunksFrom(peer, caller), {
         stale,
         signal: caller.signal
-      }),
+      })
+    },
     offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
       peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
@@ -189,9 +194,9 @@ export function serviceOf(peer: Lifecycle) {
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
-      revoke(running(), name, onlyClient, signal),
+      asOperator(peer, 'revoke').revoke(peer.run, name, onlyClient, signal),
     expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>
-      expireTickets(running(), peerId, lifetimeMs, signal),
+      asOperator(peer, 'expireTickets').expireTickets(peer.run, peerId, lifetimeMs, signal),
     renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
     offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
       during(
@@ -200,9 +205,17 @@ export function serviceOf(peer: Lifecycle) {
       ),
     tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
-      evict(running(), name, isForced, signal),
+      asOperator(peer, 'evict').evict(peer.run, name, isForced, signal),
     leave: ({ signal }: Caller) => peer.leave(signal)
   }
+}
+
+/** @throws `ERR_FORBIDDEN` unless this peer may make that call of an operator */
+function asOperator(peer: Lifecycle, call: string): MemberCode {
+  peer.mustRun()
+  const { memberCode, run } = peer
+  if (memberCode !== undefined && run.protocol.isOperator) return memberCode
+  throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
 function join(

@@ -13,7 +13,7 @@ import { ClosedTabs } from './closed-tabs.ts'
 import { Calls } from '../engine/calls.ts'
 import { counters } from '../runtime/counters.ts'
 import { Driver } from '../engine/driver.ts'
-import { Expiry } from '../engine/expiry.ts'
+import { clientRole } from '../engine/forwarding/client-role.ts'
 import { Connectivity } from '../engine/connectivity.ts'
 import { notAdmitted } from '../engine/refusals.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
@@ -34,19 +34,21 @@ import {
 } from '../input/options.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
-import type { Platform } from '../runtime/platform.ts'
+import { ClientPeer } from '../../protocol/roles/client-peer.ts'
+import type { PeerPlatform } from './member-code.ts'
 import { Reads } from '../requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import { sparingLogger } from '../runtime/sparing-logger.ts'
 import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import {
   forgetCluster,
+  hasCopies,
   loadStorageState,
   someRows,
   type RememberedPeer,
   type StorageState
 } from '../disk/storage-state.ts'
-import { createNetwork, createRingPeer, loadRole, sealOf } from '../engine/assembly.ts'
+import { createNetwork, createRingPeer, sealOf } from '../engine/assembly.ts'
 import { Protocol } from '../engine/protocol.ts'
 import { reporter, type Watchers } from '../engine/reporter.ts'
 import type { Run } from '../engine/run.ts'
@@ -77,7 +79,7 @@ interface Occasion {
  * `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
  */
 export async function startPeer(
-  platform: Platform,
+  platform: PeerPlatform,
   options: unknown,
   occasion: Occasion = {}
 ): Promise<DirectLink> {
@@ -91,7 +93,7 @@ export async function startPeer(
 
 /** The peer of a closed tab gets its tickets from the `shared` sources of the open tabs. */
 async function startLifecycle(
-  platform: Platform,
+  platform: PeerPlatform,
   options: unknown,
   { isTakeover = false, tabId, advanced }: Occasion,
   shared?: TicketSources
@@ -129,7 +131,7 @@ async function startLifecycle(
     otherTabs &&
     new ClosedTabs(otherTabs, more =>
       startLifecycle(
-        otherTabs.platform(),
+        { ...otherTabs.platform(), loadMemberCode: platform.loadMemberCode },
         { ...(options as PeerOptions), ...more },
         {},
         ticketSources
@@ -185,7 +187,7 @@ async function startLifecycle(
  * lost its storage.
  */
 async function startRun(
-  platform: Platform,
+  platform: PeerPlatform,
   options: CheckedPeerOptions,
   storage: Storage,
   lasting: LastingParts,
@@ -217,7 +219,7 @@ interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
 }
 
 async function startOn(
-  platform: Platform,
+  platform: PeerPlatform,
   given: CheckedPeerOptions,
   storage: Storage,
   lasting: LastingParts,
@@ -253,13 +255,15 @@ async function startOn(
       )
     : undefined
   if (tickets !== undefined) await tickets.load(lasting.isTakeover)
-  const options =
-    tickets?.isClient === true
-      ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
-      : given
-  const Role = await loadRole(platform, storage, state, tickets?.isClient === true)
+  const isClient = tickets?.isClient === true
+  const options = isClient
+    ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+    : given
+  // A client has copies only if it once was a member, or wrote offline with release 817c4ac.
+  const memberCode =
+    isClient && !(await hasCopies(storage, state)) ? undefined : await platform.loadMemberCode()
   const ringPeer = createRingPeer(
-    { platform, Role },
+    { platform, Role: memberCode?.MemberPeer ?? ClientPeer },
     options,
     configuration,
     state,
@@ -271,7 +275,12 @@ async function startOn(
   ])
   for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
   const dialled = remembersJoin(options) ? await rememberedJoin(storage, join) : join
-  const network = createNetwork({ platform, options, metrics, ringPeer }, state.seed, dialled)
+  const network = createNetwork(
+    { platform, options, metrics, ringPeer },
+    state.seed,
+    dialled,
+    isClient || memberCode === undefined ? clientRole : memberCode.memberRole
+  )
   const calls = new Calls({
     clock: platform.clock,
     metrics,
@@ -341,7 +350,7 @@ async function startOn(
   outbox.view = view
   const dropped: DroppedCopies = new DroppedCopies(view)
   const reads = new Reads(parts, view)
-  const expiry = new Expiry(parts)
+  const expiry = memberCode && new memberCode.Expiry(parts)
   const tell = reporter(parts, {
     watchers,
     reclaimer,
@@ -374,7 +383,7 @@ async function startOn(
     hasIndexed()
     kept.firstScan.release()
     connectivity.stop()
-    expiry.stop()
+    expiry?.stop()
     tickets?.stop()
     await network.stop()
     await driver.stop()
@@ -383,7 +392,7 @@ async function startOn(
   connectivity.dialling()
   // What is not taken over stays as hints, until the next start.
   adoptEarlierWrites(parts, outbox, key => view.stored.replica(key)).catch(() => undefined)
-  if (state.hasExpiries) expiry.resume()
+  if (state.hasExpiries) expiry?.resume()
   protocol.announce(network.addresses())
   return {
     run: {
@@ -396,13 +405,14 @@ async function startOn(
     outbox,
     reads,
     watchers,
+    memberCode,
     seed: state.seed,
     release: () => {
       connectivity.stop()
       kept.firstScan.release()
       reclaimer.stop()
       tickets?.stop()
-      expiry.stop()
+      expiry?.stop()
     },
     storageGone: gone.promise,
     broken: broken.promise,

@@ -2,7 +2,7 @@
 import { isStoreError } from '../../core/errors.ts'
 import type { Origin } from '../../ports/origin.ts'
 import { startPeer } from '../service/start.ts'
-import type { Platform } from '../runtime/platform.ts'
+import type { PeerPlatform } from '../service/member-code.ts'
 import { observedClock } from '../runtime/progress.ts'
 import { isForgotten } from '../runtime/stop-reason.ts'
 import { lastRunRow } from './last-run.ts'
@@ -32,10 +32,10 @@ export interface Term {
   ended(isForgotten: boolean): void
 }
 
-export async function lead(platform: Platform, options: unknown, term: Term): Promise<Leader> {
+export async function lead(platform: PeerPlatform, options: unknown, term: Term): Promise<Leader> {
   let leader: Leader | undefined = undefined
   let goodbye = (): void => undefined
-  const onGoodbye: Platform['onGoodbye'] = say => {
+  const onGoodbye: PeerPlatform['onGoodbye'] = say => {
     goodbye = say
     return () => leader?.peerStopped()
   }

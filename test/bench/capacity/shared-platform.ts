@@ -7,12 +7,12 @@ import { nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/
 import { readMessage } from '../../../src/protocol/wire/messages.ts'
 import { sharedWork } from '../../../src/simulation/cluster/shared-work.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
-import type { Platform } from '../../../src/store/runtime/platform.ts'
+import type { PeerPlatform } from '../../../src/store/service/member-code.ts'
 import { startPeer } from '../../../src/store/service/start.ts'
 
 const plain = nodejsPlatform()
 const verdicts = new Map<string, boolean>()
-const platform: Platform = {
+const platform: PeerPlatform = {
   ...plain,
   verifier: {
     verify: (peer, bytes, signature) => {

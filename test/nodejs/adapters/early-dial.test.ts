@@ -42,7 +42,9 @@ async function begun(targetOf: (port: number) => string) {
       transports: {
         ...nodejsTransports,
         early,
-        load: async ({ webSocketPaths }) => [sturdyWebSockets(webSocketPaths, early)]
+        load: async ({ webSocketPaths }) => ({
+          factories: [sturdyWebSockets(webSocketPaths, early)]
+        })
       }
     })
     const recorder = new NetworkRecorder()

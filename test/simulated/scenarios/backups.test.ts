@@ -3,7 +3,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { metaKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { readBackup } from '../../../src/store/device/backup-format.ts'
+import { readBackup } from '../../../src/store/device/backup-reader.ts'
 import type { BackupProgress } from '../../../src/store/api/device.ts'
 import { ada, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { affinityMs } from '../../../src/protocol/requests/affinity.ts'
-import { lingerMsMax } from '../../../src/protocol/requests/spare-copies.ts'
+import { lingerMsMax } from '../../../src/protocol/requests/affinity.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, holders } from '../../setup/cast.ts'
 

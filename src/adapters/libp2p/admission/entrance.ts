@@ -2,26 +2,11 @@
  * What a listening peer says to those who are not admitted yet, and what it tells its operator
  * about them.
  */
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import type { Logger } from '../../../ports/logger.ts'
-import type { Metrics } from '../../../ports/metrics.ts'
 import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
-import { withoutOtherPeer } from '../own-addresses.ts'
 import { ownPeerList } from '../dialling/peer-list.ts'
 import type { Stranger, Strangers } from './strangers.ts'
-import type { Entrance } from '../transport-set.ts'
-
-interface EntranceOptions {
-  readonly peerId: PeerId
-  readonly announce: readonly string[]
-  readonly proxies?: readonly string[]
-  readonly isLocalOnly?: boolean
-  readonly clock: Clock
-  readonly logger?: Logger
-  readonly metrics?: Metrics
-}
+import type { Entrance, EntranceNeeds } from '../transport-set.ts'
 
 /**
  * How long the list of peers mentions a missing Upgrade header. A device tries again well within
@@ -30,30 +15,18 @@ interface EntranceOptions {
 const missedUpgradeMs = 120_000
 
 export class PeerEntrance implements Entrance {
-  /** The addresses to publish. */
-  readonly announce: readonly string[]
   readonly proxies: readonly string[] | undefined
   readonly edgeAddresses: (peer: string) => readonly string[]
-  readonly #options: EntranceOptions
+  readonly #options: EntranceNeeds
   readonly #strangers: Strangers
   readonly #told = new Set<string>()
   #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(
-    options: EntranceOptions,
-    strangers: Strangers,
-    edgeAddresses: (peer: string) => readonly string[]
-  ) {
-    this.edgeAddresses = edgeAddresses
+  constructor(options: EntranceNeeds, strangers: Strangers) {
+    this.edgeAddresses = options.edgeAddresses
     this.#options = options
     this.#strangers = strangers
     this.proxies = options.proxies
-    this.announce = options.announce.map(address => withoutOtherPeer(address, options.peerId))
-    for (const address of options.announce.filter(each => !this.announce.includes(each)))
-      this.#tell(
-        'an address in announce ends in the id of another peer, so this peer publishes its own: leave the id out',
-        address
-      )
   }
 
   came(host: string, port: number, end: () => void): Stranger {
@@ -61,10 +34,10 @@ export class PeerEntrance implements Entrance {
   }
 
   peerList(): string {
-    const { peerId, clock } = this.#options
+    const { peerId, announce, clock } = this.#options
     return ownPeerList(
       peerId,
-      this.announce,
+      announce,
       clock.monotonicMs() - this.#missedUpgradeAtMs < missedUpgradeMs
     )
   }

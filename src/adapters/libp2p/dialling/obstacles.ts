@@ -8,8 +8,8 @@ import { RecentMap } from '../../../core/containers/recent-map.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { IceServer, Obstacle } from '../../../ports/network.ts'
 import { parseAddress, whyUnsupported, type ParsedAddress } from '../addresses.ts'
-import { iceObstacle, usesTurn } from '../ice.ts'
 import { PeerListError, type PeerList } from './peer-list.ts'
+import { usesTurn } from './turn-use.ts'
 import type { TransportSet } from '../transport-set.ts'
 
 /** How long the result of probing this device's network is used. */
@@ -128,9 +128,7 @@ export class Obstacles {
     if (this.#probe === undefined || atMs - this.#probe.atMs > probeLastsMs)
       this.#probe = {
         atMs,
-        result: iceServers().then(servers =>
-          iceObstacle(servers, transports.platform, this.#stopped.signal)
-        )
+        result: iceServers().then(servers => transports.iceObstacle(servers, this.#stopped.signal))
       }
     return this.#probe.result
   }

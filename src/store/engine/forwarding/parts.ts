@@ -3,7 +3,7 @@ import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
 import { borrowWriter, finishBorrowed } from '../../../core/bytes/scratch.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Admission, Lane, NetworkHandlers } from '../../../ports/network.ts'
+import type { Admission, Lane, NetworkHandlers, WantedPeer } from '../../../ports/network.ts'
 import type { Random } from '../../../ports/random.ts'
 import type { RingPeer } from '../../../protocol/ring-peer.ts'
 import { writeEnvelope, type Envelope } from '../../../protocol/wire/envelope.ts'
@@ -27,6 +27,21 @@ export interface ForwardingParts {
   readonly ringPeer: RingPeer
   readonly clock: Clock
   readonly random: Random
+}
+
+/** What a client or a member does differently from the real network. */
+export interface ForwardingRole {
+  readonly handlers: Pick<
+    NetworkHandlers,
+    'connected' | 'disconnected' | 'partMoved' | 'unreachable'
+  >
+  received(from: PeerId, lane: Lane, envelope: Envelope): void
+  send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
+  disconnect(peer: PeerId): void
+  want?(peers: readonly WantedPeer[]): void
+  reachabilityChanged?(peer: PeerId, isReachable: boolean): void
+  standIn?(target: string): string
+  stop?(): void
 }
 
 export const noBytes: Uint8Array = new Uint8Array(0)

@@ -1,0 +1,31 @@
+/** Which path a WebRTC connection has taken. */
+import type { Connection } from '@libp2p/interface'
+import { optionalPart, optionalParts } from '../patches/private-parts.ts'
+
+/** The fields of WebRTC's statistics that name the path in use. */
+interface PathStats {
+  readonly selectedCandidatePairId?: string
+  /** Firefox marks the pair itself. */
+  readonly selected?: boolean
+  readonly localCandidateId?: string
+  readonly remoteCandidateId?: string
+  readonly candidateType?: string
+}
+
+/** True when either end of a WebRTC connection sends through a TURN server. */
+export async function usesTurn(connection: Connection): Promise<boolean> {
+  const carrier = optionalPart<{ readonly maConn: unknown }>(
+    optionalParts.connection,
+    connection
+  )?.maConn
+  const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(
+    optionalParts.webRtcConnection,
+    carrier
+  )
+  const report = await webRtc?.peerConnection.getStats().catch(() => undefined)
+  const stats = new Map<string | undefined, PathStats>(report)
+  return [...stats.values()]
+    .map(each => (each.selected === true ? each : stats.get(each.selectedCandidatePairId)))
+    .flatMap(pair => [pair?.localCandidateId, pair?.remoteCandidateId])
+    .some(id => stats.get(id)?.candidateType === 'relay')
+}

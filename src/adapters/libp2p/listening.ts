@@ -1,0 +1,65 @@
+/**
+ * libp2p fails to start when a relay is down. Addresses are therefore listened on one by one after
+ * the start: one that cannot be bound is an error that names it, and relays are asked later.
+ */
+import { multiaddr } from '@multiformats/multiaddr'
+import { StoreError } from '../../core/errors.ts'
+import { shownAddress } from '../../core/text/shown-address.ts'
+import type { Logger } from '../../ports/logger.ts'
+import type { TransportManager } from './transport-set.ts'
+
+/** Listens on each address. Relay reservations are made later, when a relay connects. */
+export async function listenOnAll(
+  manager: TransportManager,
+  addresses: readonly string[],
+  earlier: readonly string[],
+  logger: Logger | undefined
+): Promise<void> {
+  for (const address of addresses.filter(text => text !== '/p2p-circuit')) {
+    try {
+      const parsed = multiaddr(address)
+      const isSupported = manager.listenTransportForMultiaddr(parsed) !== undefined
+      if (!isSupported && address.includes('/webrtc'))
+        logger?.warn('not listening: WebRTC is not available here', { address })
+      else if (isSupported)
+        await listenAgain(manager, address, earlier).catch(() => manager.listen([parsed]))
+      else throw new StoreError('ERR_LISTEN', 'no transport listens on such an address')
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'ERR_CONFIG') throw error
+      const shown = shownAddress(address)
+      throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${reasonOf(error)}.`, {
+        cause: error,
+        details: { address: shown }
+      })
+    }
+  }
+}
+
+/**
+ * For an address with port 0, reuses the last run's port. Other members know that port, and need it
+ * to find each other after a full restart. Rejects if there was none, or it is taken.
+ */
+async function listenAgain(
+  manager: TransportManager,
+  address: string,
+  earlier: readonly string[]
+): Promise<void> {
+  const [, host, webSocket = ''] = /^(.+\/tcp\/)0(\/ws)?$/.exec(address) ?? []
+  const ports = earlier.flatMap(known => {
+    const [, port, isWebSocket = ''] =
+      /^\/ip[46]\/[^/]+\/tcp\/(\d+)(\/ws)?(?:\/p2p\/[^/]+)?$/.exec(known) ?? []
+    return port !== undefined && isWebSocket === webSocket ? [port] : []
+  })
+  if (host === undefined || ports[0] === undefined)
+    throw new StoreError('ERR_LISTEN', 'no port is known that this address had before')
+  await manager.listen([multiaddr(`${host}${ports[0]}${webSocket}`)])
+}
+
+/** A plain explanation for common listen errors; otherwise the first line of the error. */
+function reasonOf(error: unknown): string {
+  const text = error instanceof Error ? error.message : String(error)
+  if (text.includes('EADDRINUSE')) return 'another process already listens there'
+  if (text.includes('EACCES')) return 'this user may not use that port'
+  if (text.includes('EADDRNOTAVAIL')) return 'this machine does not have that address'
+  return text.split('\n').find(line => line.trim() !== '') ?? text
+}

@@ -1,0 +1,54 @@
+/** A replica's reads of the values that have rows of their own (`value-rows.ts`). */
+import { valueReadsMax } from '../../core/limits.ts'
+import type { Dot } from '../../core/versions/dot.ts'
+import { withoutEvent } from '../../core/versions/record-excerpts.ts'
+import { isAtHand } from '../../core/versions/record-values.ts'
+import type { Sibling } from '../../core/versions/record.ts'
+import { Machine } from '../machine/io.ts'
+import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
+import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
+import type { RowChange } from './row-operation.ts'
+import { dotName } from './value-rows.ts'
+
+export class ValueReader extends Machine<{
+  readonly replica: {
+    update(key: Uint8Array, apply: (row: LocalRow | undefined) => RowChange): Task<boolean>
+  }
+  copyLost(key: Uint8Array): void
+}> {
+  readonly #reads = new Semaphore(valueReadsMax);
+
+  /**
+   * Loads values, which must fit into a message. `undefined` when one is gone or unreadable: the
+   * copy may have changed.
+   */
+  *read(key: Uint8Array, siblings: readonly Sibling[]): Task<readonly Sibling[] | undefined> {
+    if (siblings.every(isAtHand)) return siblings
+    const found = yield* this.#reads.run(all(siblings, sibling => this.#withValue(key, sibling)))
+    return found.every(isAtHand) ? found : undefined
+  }
+
+  /** The row of a value is gone or damaged. A copy that names it forgets that write. */
+  lose({ key, dot }: { readonly key: Uint8Array; readonly dot: Dot }): Task<boolean> {
+    return this.parts.replica.update(key, row => {
+      const isNamed =
+        row?.record.siblings.some(
+          sibling => dotName(sibling.dot) === dotName(dot) && !isAtHand(sibling)
+        ) === true
+      if (row === undefined || !isNamed)
+        return { row, operations: [{ type: 'delete', key: valueKey(key, dot) }] }
+      this.parts.copyLost(key)
+      const record = withoutEvent(row.record, dot)
+      return { row: record.siblings.length === 0 ? undefined : { ...row, record } }
+    })
+  }
+
+  *#withValue(key: Uint8Array, sibling: Sibling): Task<Sibling> {
+    const found = isAtHand(sibling) ? undefined : yield* this.io.read([valueKey(key, sibling.dot)])
+    if (found !== undefined && found[0] === undefined) spawn(this.lose({ key, dot: sibling.dot }))
+    // The size differs if another value of the same dot has won meanwhile.
+    return found?.[0]?.length === sibling.value?.length
+      ? { ...sibling, value: found?.[0] }
+      : sibling
+  }
+}

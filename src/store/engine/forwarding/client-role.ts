@@ -1,0 +1,51 @@
+/** A client chooses a gateway, and reaches the other members through it. */
+import { ForwardedMembers } from './forwarded-members.ts'
+import { GatewayChoice } from './gateway-choice.ts'
+import type { ForwardingParts, ForwardingRole } from './parts.ts'
+
+export function clientRole(parts: ForwardingParts): ForwardingRole {
+  const { handlers, network, ringPeer, direct } = parts
+  const choice = new GatewayChoice(parts)
+  const members = new ForwardedMembers(parts, () => choice.reachable[0])
+  ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
+  return {
+    handlers: {
+      connected: peer => {
+        members.close(peer)
+        members.dialled(peer)
+        handlers.connected(peer)
+        choice.review()
+      },
+      disconnected: peer => {
+        handlers.disconnected(peer)
+        members.closeAll(peer)
+        choice.review()
+      },
+      partMoved: peer => {
+        handlers.partMoved(peer)
+        members.partMoved(peer)
+      },
+      unreachable: peer => {
+        members.dialled(peer)
+        handlers.unreachable(peer)
+      }
+    },
+    received: (from, lane, envelope) => {
+      // What a gateway forwards shows that it is alive.
+      handlers.heard(from)
+      members.received(from, lane, envelope)
+    },
+    send: (peer, lane, encode) => (direct.has(peer) ? network : members).send(peer, lane, encode),
+    disconnect: peer => (direct.has(peer) ? network.disconnect(peer) : members.close(peer)),
+    want: peers => choice.want(peers),
+    standIn: target => choice.standIn(target),
+    reachabilityChanged: (peer, isReachable) => {
+      if (direct.has(peer)) choice.review()
+      else if (!isReachable) choice.doubt()
+    },
+    stop: () => {
+      choice.stop()
+      members.closeAll()
+    }
+  }
+}

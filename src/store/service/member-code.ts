@@ -1,0 +1,28 @@
+/**
+ * The code that a client never runs. A page fetches it as a script of its own, so the other files
+ * of the store import only its type.
+ */
+import { MemberPeer } from '../../protocol/roles/member-peer.ts'
+import { evict } from '../cluster/eviction.ts'
+import { expireTickets, revoke } from '../cluster/revoking.ts'
+import { importBackup } from '../device/import.ts'
+import { Expiry } from '../engine/expiry.ts'
+import { memberRole } from '../engine/forwarding/member-role.ts'
+import type { Platform } from '../runtime/platform.ts'
+
+export const memberCode = {
+  MemberPeer,
+  Expiry,
+  memberRole,
+  importBackup,
+  evict,
+  expireTickets,
+  revoke
+} as const
+
+export type MemberCode = typeof memberCode
+
+/** What a peer is started on. */
+export interface PeerPlatform extends Platform {
+  readonly loadMemberCode: () => Promise<MemberCode>
+}
