@@ -270,17 +270,9 @@ async function startOn(
     issuers,
     tickets
   )
-  const { usable: join, problems } = sortAddresses(platform, [
-    ...new Set([...options.join, ...added])
-  ])
-  for (const problem of problems) logger.warn('an address to join by cannot be used', { problem })
-  const dialled = remembersJoin(options) ? await rememberedJoin(storage, join) : join
-  const network = createNetwork(
-    { platform, options, metrics, ringPeer },
-    state.seed,
-    dialled,
-    isClient || memberCode === undefined ? clientRole : memberCode.memberRole
-  )
+  const join = await addressesToJoin(platform, options, storage, added)
+  const roleOf = isClient || memberCode === undefined ? clientRole : memberCode.memberRole
+  const network = createNetwork({ platform, options, metrics, ringPeer }, state.seed, join, roleOf)
   const calls = new Calls({
     clock: platform.clock,
     metrics,
@@ -420,6 +412,18 @@ async function startOn(
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
+}
+
+async function addressesToJoin(
+  platform: PeerPlatform,
+  options: CheckedPeerOptions,
+  storage: Storage,
+  added: readonly string[]
+): Promise<readonly string[]> {
+  const { usable, problems } = sortAddresses(platform, [...new Set([...options.join, ...added])])
+  for (const problem of problems)
+    options.logger.warn('an address to join by cannot be used', { problem })
+  return remembersJoin(options) ? rememberedJoin(storage, usable) : usable
 }
 
 function emptinessOf(
