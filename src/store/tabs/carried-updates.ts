@@ -9,6 +9,7 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { RequestId } from '../../core/identifiers.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { PutResult, SiblingInfo } from '../api/requests.ts'
 import { waitOf } from '../input/call-input.ts'
 import type { CheckedRequestOptions, TabCall } from '../input/options.ts'
@@ -110,7 +111,7 @@ export class CarriedUpdates {
    */
   #leave(key: Uint8Array, head: OpenUpdate): void {
     if (head.first !== undefined) return
-    const { offer } = head
+    const offer = this.#unlessOverdue(head.offer)
     let last = Promise.resolve<PlannedWrite | undefined>(undefined)
     const told = Promise.withResolvers<PlannedWrite>()
     const calls: TabCall[] = []
@@ -141,6 +142,13 @@ export class CarriedUpdates {
       this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
       if (write !== undefined) told.resolve(write)
     })
+  }
+
+  /** An edit of a value that has expired since the offer would expire with it. */
+  #unlessOverdue(offer: UpdateRound | undefined): UpdateRound | undefined {
+    const { clock, mirror } = this.#tab
+    const expiresAtMs = keptExpiryMs(offer?.siblings ?? []) || Infinity
+    return expiresAtMs > clock.wallMs() - mirror.clockLeadMs ? offer : undefined
   }
 }
 

@@ -31,3 +31,24 @@ test.each(['leader', 'follower'] as const)(
     expect(shown.at(-1)).toBe('jam,milk,rice,tea')
   }
 )
+
+test.each(['leader', 'follower'] as const)(
+  'a %s does not edit an offered value that has expired since',
+  async role => {
+    const { cluster, server, tabs } = await twoTabs()
+    const { tab, carts } = tabs[role]
+    const expiresAt = cluster.peer(server).clock.wallMs() + 1500
+    await cluster.ask(server, peer => cartsOf(peer).put('ann', ['milk'], { expiresAt }))
+    cluster.time.watch(carts.entries())
+    await cluster.run(1300)
+    cluster.withholds = ({ message }) => message.type === 'fetched'
+    cluster.time.watch(carts.update('ann', adding('tea')))
+    await cluster.run(300)
+
+    tab.beginLeaving()
+    await cluster.run(100)
+    cluster.withholds = () => false
+    await cluster.run(10_000)
+    expect((await cluster.ask(server, peer => cartsOf(peer).get('ann'))).value).toEqual(['tea'])
+  }
+)

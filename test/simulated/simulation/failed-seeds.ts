@@ -938,5 +938,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'an earlier delete hid an entry again, when the edit behind it had succeeded'
+  },
+  {
+    seed: 7500758,
+    operations: 300,
+    tabs: true,
+    found: 'a page that was being left edited an offered value that had expired since'
   }
 ]
