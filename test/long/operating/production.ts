@@ -137,7 +137,8 @@ async function onlyPasswordsLogIn(ada: MediaWindow): Promise<void> {
 
 async function policyAllowsNoMore(ada: MediaWindow, elsewhere: string): Promise<void> {
   const tab = await ada.page.context().newPage()
-  await tab.goto(url)
+  const response = await tab.goto(url)
+  assert.match(response?.headers()['strict-transport-security'] ?? '', /^max-age=\d{8}$/)
   const blocked = await tab.evaluateHandle(src => {
     const directives = new Set<string>()
     document.addEventListener('securitypolicyviolation', event =>
