@@ -48,8 +48,8 @@ export class ReadLists {
   readonly #scene: Scene
   readonly #random: Prng
   readonly #messages: ChatMessage[] = []
-  /** The other browsers that each device has asked for the chat's feed. */
-  readonly #sources = new Map<PeerId, Set<PeerId>>()
+  /** The other browsers that each device has asked for the chat's feed, and when it last did. */
+  readonly #sources = new Map<PeerId, Map<PeerId, number>>()
   #servers: readonly PeerId[] = []
 
   constructor(scene: Scene, random: Prng) {
@@ -111,8 +111,9 @@ export class ReadLists {
 
   /** A reader asks a browser only when no server has answered. */
   noteSource(reader: PeerId, owner: PeerId): void {
-    if (owner !== reader && !this.#servers.includes(owner))
-      this.#sources.set(reader, (this.#sources.get(reader) ?? new Set<PeerId>()).add(owner))
+    if (owner === reader || this.#servers.includes(owner)) return
+    const sources = this.#sources.get(reader) ?? new Map<PeerId, number>()
+    this.#sources.set(reader, sources.set(owner, this.#scene.nowMs))
   }
 
   /** A read of several pages may miss a message that was written after it began. */
@@ -159,7 +160,7 @@ export class ReadLists {
     return faults.events.some(
       ({ kind, what, atMs }) =>
         kind === 'device-restored' &&
-        sources.some(source => what.includes(source)) &&
+        sources.some(([source, askedAtMs]) => what.includes(source) && askedAtMs > atMs) &&
         Math.abs(writtenAtMs - atMs) <= profile.longestFaultMs
     )
   }

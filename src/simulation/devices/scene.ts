@@ -5,7 +5,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
-import type { FiredFault } from '../faults/fault-schedule.ts'
+import { hasDiskFailed, type FiredFault } from '../faults/fault-schedule.ts'
 import { excusedPrefix } from '../run/totals.ts'
 import type { DeviceRunProfile } from './device-profile.ts'
 import { Edits, keyOf, receivedAtMs, replaces, seconds, type Edit, type Place } from './edits.ts'
@@ -61,11 +61,6 @@ export interface FaultsSoFar {
  * from it.
  */
 const problemsPerCheckerMax = 2
-const failingDiskKinds: readonly FaultKind[] = [
-  'disk-error-once',
-  'disk-error-lasting',
-  'disk-full'
-]
 const slowingKinds: readonly FaultKind[] = ['slow-disk', 'pause', 'late-timers', 'throttled-timers']
 /** A fault that slows a peer down has its effects for this long after its end. */
 const aftermathMs = 5000
@@ -132,9 +127,7 @@ export class Scene {
    * be missing.
    */
   hadFailingDisk(peer: PeerId): boolean {
-    return this.faults.events.some(
-      ({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer)
-    )
+    return hasDiskFailed(this.faults.events, peer)
   }
 
   /** True if its device's disk, or a full server, may have failed the call of an edit. */

@@ -60,3 +60,14 @@ export class FaultSchedule {
     return this.#only?.has(number) ?? true
   }
 }
+
+const failingDiskKinds: readonly FaultKind[] = [
+  'disk-error-once',
+  'disk-error-lasting',
+  'disk-full'
+]
+
+/** True if one of these faults has made the disk of a peer fail, or has filled it. */
+export function hasDiskFailed(faults: readonly FiredFault[], peer: string): boolean {
+  return faults.some(({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer))
+}

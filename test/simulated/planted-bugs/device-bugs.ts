@@ -125,7 +125,7 @@ const ofDevices: readonly PlantedBug[] = [
 ]
 
 const ofTabs: readonly PlantedBug[] = [
-  // Each of these two does to everybody what the checks excuse after two faults.
+  // Each of these three does to everybody what the checks excuse after two faults.
   {
     name: 'next-leader-has-no-copies',
     breaks: 'what a feed has brought leaves the screen when another tab takes over',
@@ -141,6 +141,23 @@ const ofTabs: readonly PlantedBug[] = [
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
     check: 'OVERDUE'
+  },
+  {
+    name: 'failed-edit-takes-its-entry',
+    breaks: "any edit that fails takes other users' edits off the screen with it",
+    file: 'store/mirror/edits.ts',
+    find: 'const failed = new Set<PendingEdit | undefined>([edit])',
+    replace:
+      'const failed = new Set<PendingEdit | undefined>([edit]); for (const [mirror, name] of this.#mirrorsOf(edit.key)) mirror.items.set(name, undefined)',
+    check: 'BACKWARDS'
+  },
+  {
+    name: 'expired-offer-is-edited',
+    breaks: 'an update of a page that is being left is made to a value that has expired',
+    file: 'store/tabs/carried-updates.ts',
+    find: 'keptExpiryMs(offer?.siblings ?? []) || Infinity',
+    replace: 'keptExpiryMs(offer?.siblings ?? []) + Infinity',
+    foundBy: 'simulated/scenarios/leaving-page.test.ts'
   },
   {
     name: 'offer-hides-newer-value',

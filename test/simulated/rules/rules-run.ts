@@ -19,7 +19,7 @@ import type { PeerId } from '../../../src/core/identifiers.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
 import { counter, record, register, text, type Peer } from '../../../src/entry/public.ts'
 import { faultKinds, type FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
-import { FaultSchedule } from '../../../src/simulation/faults/fault-schedule.ts'
+import { FaultSchedule, hasDiskFailed } from '../../../src/simulation/faults/fault-schedule.ts'
 import { Faults } from '../../../src/simulation/faults/faults.ts'
 import {
   answersList,
@@ -389,9 +389,7 @@ class RulesRun {
     const counts = countsOf(peer).live()
     const shown = new Set<string>()
     // The last page could not store what it had seen, so this one begins with an older state.
-    let isStale = this.#fired.events.some(
-      ({ kind, what }) => /^disk-(error|full)/.test(kind) && what.includes(peer.peerId)
-    )
+    let isStale = hasDiskFailed(this.#fired.events, peer.peerId)
     const draw = (): void => {
       const { waiting, refused, error } = actions.live().snapshot()
       // An expired ticket takes everything off the screen.
