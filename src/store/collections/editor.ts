@@ -180,11 +180,14 @@ export class Editor {
       edit.setRequest(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // Others may have written or deleted since the change saw the value. The result lasts as long
-      // as concurrent values would.
+      // as concurrent values would, also if this edit names an earlier time.
       const expiresAtMs =
         made === undefined
           ? plan.expiresAtMs
-          : (request.expiresAtMs ?? keptExpiryMs([...others, made.own]))
+          : keptExpiryMs([
+              ...(request.expiresAtMs === undefined ? others : unseenIn(others, made.base)),
+              made.own
+            ])
       const seen = leavingOut(plan.seen, stale)
       return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs }
     }
