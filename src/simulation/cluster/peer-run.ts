@@ -60,6 +60,7 @@ export class PeerRun {
   ringPeer: RingPeer | undefined
   handlers: NetworkHandlers | undefined
   isStarting = true
+  isAskedToLeave = false
   isOver = false
   /**
    * The peer as its users have it. Rejects when it could not start. In a browser, only the tabs

@@ -255,7 +255,9 @@ export class SimulatedPeer implements RunHost {
 
   leave(): void {
     this.parts.observer.noted(this.peer, 'leaves')
-    if (this.#run !== undefined) void this.#ask(this.#run, peer => peer.leave())
+    if (this.#run === undefined) return
+    this.#run.isAskedToLeave = true
+    void this.#ask(this.#run, peer => peer.leave())
   }
 
   evict(member: PeerId): void {

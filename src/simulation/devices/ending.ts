@@ -22,12 +22,13 @@ interface Unrest {
   readonly what: string
   readonly place?: Place
   /**
-   * True for a screen that shows an edit which the servers have lost, while a lost device may still
-   * count as an owner that has it.
+   * True if the servers have lost something, and a lost device may still count as an owner that has
+   * it. A screen then keeps a lost edit, or no owner knows whether its list is whole.
    */
   readonly awaitsEviction?: boolean
 }
 
+const unreadable: Unrest = { checker: 'STUCK', what: 'the owners cannot be read' }
 const lookEveryMs = 2000
 /** A watcher whose notification was lost is up to a minute late. */
 const restWithinMs = 150_000
@@ -45,6 +46,7 @@ export async function checkEnding(
     Math.max(scene.nowMs, scene.cluster.network.lines.overloadedUntilMs) + restWithinMs
   let owned: Owned | undefined
   let unrest: readonly Unrest[] = []
+  let wereOwnersLate = false
   const moreMs = (): number =>
     unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0
   for (
@@ -57,12 +59,14 @@ export async function checkEnding(
     unrest = users.flatMap(user => (user.device.life === 'lost' ? [] : unrestOf(scene, user)))
     if (unrest.length === 0 || scene.nowMs >= untilMs) {
       owned = await readOwners(scene, devices)
+      wereOwnersLate ||= owned === undefined && scene.nowMs >= untilMs
       unrest = [...unrest, ...differences(scene, devices, owned)]
     }
     looksAtRest = unrest.length === 0 ? looksAtRest + 1 : 0
   }
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
+  if (wereOwnersLate) scene.excuse('lostSource')
   for (const device of devices) noteRecoverable(scene, device)
   excuseLostHeirs(scene, owned)
   for (const list of lists)
@@ -187,11 +191,14 @@ function differences(
   devices: readonly Device[],
   owned: Owned | undefined
 ): readonly Unrest[] {
-  if (owned === undefined) return [{ checker: 'STUCK', what: 'the owners cannot be read' }]
-  const found: Unrest[] = []
   const hasLostOwner = devices.some(
     ({ life, profile }) => life === 'lost' && profile.role === 'member'
   )
+  if (owned === undefined) {
+    const hasLostDisk = scene.faults.events.some(({ kind }) => kind === 'disk-loss')
+    return [{ ...unreadable, awaitsEviction: hasLostOwner && hasLostDisk }]
+  }
+  const found: Unrest[] = []
   for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
     for (const tab of devices.flatMap(({ tabs }) => tabs)) {
       const wanted = asText(owned.get(keyOf(place)), tab.page?.version)

@@ -87,11 +87,15 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
   return up.length === 1 || givesToOneThatStays(peer, up) ? peer : undefined
 }
 
-/** True if the peer's own ring, which may be stale, has a member of `staying` to hand off to. */
+/**
+ * True if the peer's own ring, which may be stale, has a member of `up` to hand off to. A member that
+ * was asked to leave is still up while it sends its own writes.
+ */
 function givesToOneThatStays(
   { peer, ringPeer }: SimulatedPeer,
-  staying: readonly SimulatedPeer[]
+  up: readonly SimulatedPeer[]
 ): boolean {
+  const staying = up.filter(({ run }) => run?.isAskedToLeave === false)
   return (
     ringPeer
       ?.ring()

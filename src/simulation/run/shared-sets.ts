@@ -201,10 +201,7 @@ export class SharedSet {
             []
           // A peer that has evicted all others is the only owner, and a watch takes back what no
           // owner has.
-          const isOnlyOwner = (): boolean =>
-            asked.members().every(({ peerId, status }) => peerId === peer || status === 'evicted')
-          if (missing.length > 0 && !(this.#cluster.peers.length > 1 && isOnlyOwner()))
-            this.#lostSight(peer, missing)
+          if (missing.length > 0 && !hasEvictedAllOthers(asked)) this.#lostSight(peer, missing)
           shown = { value, from }
           if (this.isDone) return
         }
@@ -240,6 +237,11 @@ export class SharedSet {
     const running = this.#cluster.running()
     return running[this.#random.below(Math.max(running.length, 1))]?.peer
   }
+}
+
+function hasEvictedAllOthers(peer: Peer): boolean {
+  const others = peer.members().filter(({ self, status }) => !self && status !== 'left')
+  return others.length > 0 && others.every(({ status }) => status === 'evicted')
 }
 
 function shownItem(element: string | undefined): string {

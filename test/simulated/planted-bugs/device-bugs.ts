@@ -16,6 +16,15 @@ function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
 }
 
 const ofDevices: readonly PlantedBug[] = [
+  // It does after any change of the ring what the checks excuse after a lost disk.
+  {
+    name: 'lost-browser-blocks-reads',
+    breaks: 'a new owner waits for a browser that has gone, although a server has handed over',
+    file: 'protocol/handoff/gaps.ts',
+    find: 'given === undefined || routing.isReachable(peer) || !isSpare(peer)',
+    replace: 'given !== null || routing.isReachable(peer) || !isSpare(peer)',
+    foundBy: 'simulated/scenarios/first-read.test.ts'
+  },
   {
     name: 'window-with-a-hole',
     breaks: 'a window calls whatever the disk has of its range whole',
@@ -150,6 +159,14 @@ const ofTabs: readonly PlantedBug[] = [
     replace:
       'const failed = new Set<PendingEdit | undefined>([edit]); for (const [mirror, name] of this.#mirrorsOf(edit.key)) mirror.items.set(name, undefined)',
     check: 'BACKWARDS'
+  },
+  {
+    name: 'named-expiry-cuts-merged-value',
+    breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',
+    file: editor,
+    find: 'others : unseenIn(others, made.base)',
+    replace: 'others : unseenIn(others, others)',
+    foundBy: 'simulated/scenarios/merged-expiries.test.ts'
   },
   {
     name: 'expired-offer-is-edited',

@@ -48,6 +48,22 @@ test('a newcomer does not wait for closed tabs beside a server', async () => {
   expect(cluster.time.nowMs - startMs).toBeLessThan(1000)
 })
 
+test('two servers that replace the only one do not wait for closed tabs', async () => {
+  const cluster = await clusterOf(3, { profile: index => ({ durable: index === 0 }) })
+  await cluster.ask(ada, peer => peer.put(['carts', 'ann'], null, 'milk'))
+  for (const tab of cluster.peers.slice(1)) await cluster.stop(tab)
+  const successor = cluster.add({ durable: true })
+  cluster.add({ durable: true })
+  await cluster.run(20_000)
+  cluster.peer(ada).leave()
+  await cluster.run(20_000)
+  expect(cluster.peer(ada).isRunning).toBe(false)
+  expect(await cluster.ask(successor, peer => peer.range('carts'))).toMatchObject({
+    entries: [{ texts: ['milk'] }],
+    from: 'owners'
+  })
+})
+
 test.each([0, 1])(
   'a newcomer of weight %i that has met nobody does not ask for more owners than it knows',
   async weight => {

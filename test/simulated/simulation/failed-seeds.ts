@@ -944,5 +944,27 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a page that was being left edited an offered value that had expired since'
+  },
+  {
+    seed: 7500936,
+    operations: 300,
+    tabs: true,
+    found: 'after a lost disk, the owners of a list waited for a lost browser'
+  },
+  {
+    seed: 7500937,
+    operations: 300,
+    tabs: true,
+    found: 'an edit that named an expiry cut short the concurrent value that it was merged with'
+  },
+  {
+    seed: 7600011,
+    operations: 300,
+    found: 'the simulator let all members leave, because one that was asked to was still up'
+  },
+  {
+    seed: 7600189,
+    operations: 300,
+    found: 'a check did not see that a peer had evicted all others, because one had left'
   }
 ]
