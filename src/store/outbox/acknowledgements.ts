@@ -46,8 +46,7 @@ export class Acknowledgements {
     // Only with a caller's id can the first attempt have been another call.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
       this.#takeSeenOfFirstAttempt(entry, receipt)
-    const isInReplica = this.#parts.protocol.holds(entry.key)
-    this.#becomeHeldOrDelivered(entry, receipt, outcome, isInReplica)
+    this.#becomeHeldOrDelivered(entry, receipt, outcome)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
     const answer: PutOutcome = this.#steps.isDevice
       ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
@@ -57,8 +56,7 @@ export class Acknowledgements {
     // another write has superseded it. Nothing is left to show or to send.
     if (isProvisional(dot)) return this.#steps.remove(entry)
     this.#passOnDot(entry, answer)
-    if (!isRepetition && (receipt.isSpareCopy || !isInReplica))
-      this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
     if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
     else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
@@ -85,13 +83,12 @@ export class Acknowledgements {
   #becomeHeldOrDelivered(
     entry: OutboxEntry,
     receipt: Receipt,
-    { durable, acknowledged }: PutOutcome,
-    isInReplica: boolean
+    { durable, acknowledged }: PutOutcome
   ): void {
     const { protocol, options } = this.#parts
     // The heartbeats of a room are worth nothing a moment later.
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
-    const isInOwnReplica = isInReplica && acknowledged.includes(protocol.peerId)
+    const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo

@@ -10,6 +10,14 @@ const rendered = 'simulated/bindings/rendered.test.ts'
 
 export const viewBugs: readonly PlantedBug[] = [
   {
+    name: 'owner-does-not-confirm',
+    breaks: "a server's own write leaves its watch if the feed is late",
+    file: 'store/outbox/acknowledgements.ts',
+    find: 'if (!isRepetition) this.#steps.confirm(',
+    replace: 'if (!isRepetition && !this.#parts.options.durable) this.#steps.confirm(',
+    foundBy: 'simulated/scenarios/watching.test.ts'
+  },
+  {
     name: 'rendered-write-outranks-delete',
     breaks: 'an entry that was deleted offline is back among the rendered rows',
     file: 'store/mirror/rendered-subject.ts',

@@ -427,3 +427,18 @@ test.each([1, 3])(
     expect(seen.values).toEqual(['', 'one'])
   }
 )
+
+test("an owner's watch keeps its own write while the notification of it is lost", async () => {
+  const cluster = await clusterOf(3)
+  const shown: number[] = []
+  void cluster.peer(ada).call(async peer => {
+    for await (const { entries } of peer.watchRange('carts')) shown.push(entries.length)
+  })
+  await cluster.run(5000)
+  // Without the renewal of its lease, the watch hears nothing for longer than own writes are kept.
+  cluster.withholds = ({ message }) => ['list-changed', 'list-page'].includes(message.type)
+  await cluster.ask(ada, peer => peer.put(['carts', 'ann'], null, 'milk'))
+  cluster.peer(ada).pause(70_000)
+  await cluster.run(80_000)
+  expect(shown.join('')).toMatch(/^0+1+$/)
+})

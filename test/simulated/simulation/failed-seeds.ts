@@ -966,5 +966,10 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 7600189,
     operations: 300,
     found: 'a check did not see that a peer had evicted all others, because one had left'
+  },
+  {
+    seed: 7600507,
+    operations: 300,
+    found: "a server's own write left its watch, when a pause had outlasted the page that names it"
   }
 ]
