@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,rendered,yjs,…]
- * [--steps far,phone,days,slow] [--beside COMMIT]`: what a list costs a real page, beside Yjs,
+ * [--steps far,phone,reads,days,slow] [--beside COMMIT]`: what a list costs a real page, beside Yjs,
  * TinyBase and Dexie. `--beside` adds the page and the server of another commit of dynamesh. Times
  * are CPU time of the main thread. The contenders take turns, and each figure is the median of its
  * rounds.

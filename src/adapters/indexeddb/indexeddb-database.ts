@@ -21,6 +21,7 @@ import { isFirstFormat } from './earlier-database.ts'
 import { rebuilding } from './rebuilding.ts'
 import { evictedError } from './evicted-error.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
+import { LogReader } from './log-reader.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
@@ -69,6 +70,8 @@ export interface DatabaseOptions {
   readonly onLost: (database: IndexedDbDatabase) => void
   /** Is told how far the rebuilding of an earlier database has got. */
   readonly logger: Logger | undefined
+  /** One that may know most of the log already. */
+  readonly logReader?: LogReader | undefined
 }
 
 /** One connection of one opener. */
@@ -139,7 +142,7 @@ export class IndexedDbDatabase {
       if (!STORES.every(store => connection.objectStoreNames.contains(store)))
         throw foreignError(options.name)
       const entered = await enter(connection, options)
-      const recovered = await recover(unwrap(connection))
+      const recovered = await recover(unwrap(connection), options.logReader ?? new LogReader())
       // Only a peer that starts asks whether rows were lost.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
       database = new IndexedDbDatabase(connection, options.name, entered, recovered)

@@ -41,6 +41,7 @@ import { beginNewLog } from './chromium-log.ts'
 import { damagedError, indexedDbError, isConnectionLost } from './indexeddb-error.ts'
 import { keyText } from '../rows/key-text.ts'
 import { Lifecycle, lockedError } from '../rows/lifecycle.ts'
+import type { LogReader } from './log-reader.ts'
 import { ReadGroup } from './read-group.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
@@ -92,6 +93,8 @@ interface Holder {
   readonly lease: AbortSignal
   /** The last opener was a tab of this same run of the browser, so the log cannot be torn. */
   readonly isTakeover: boolean
+  /** That of the page's early reads. */
+  readonly logReader?: LogReader
 }
 
 /** The storage of a caller that holds the database's lock itself. */
@@ -386,7 +389,8 @@ class IndexedDbStorage implements Storage {
       name: this.#location,
       epoch: this.#epoch,
       onLost,
-      logger
+      logger,
+      logReader: this.#holder?.logReader
     })
     this.#epoch = database.epoch
     this.#bytes = database.total

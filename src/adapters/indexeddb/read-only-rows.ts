@@ -7,8 +7,9 @@ import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere } from './connection.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
+import { LogReader, type LogEntries } from './log-reader.ts'
+import { reading, resultOf } from './requests.ts'
 import {
-  readLog,
   readRows,
   readStretch,
   stretches,
@@ -20,7 +21,10 @@ import {
  * A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that
  * peer can be asked.
  */
-export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
+export function readOnlyRows(
+  location: string,
+  logReader = new LogReader()
+): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(
     read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>
@@ -30,12 +34,14 @@ export function readOnlyRows(location: string): Pick<Storage, 'read' | 'scan' | 
     const connection = unwrap(database)
     try {
       // One after the other, so that a page that begins with many reads loads the log once.
-      const followed = log.then(known => follow(connection, known))
+      const followed = log.then(async known => replayed(await logReader.read(connection), known))
       log = followed.catch(() => NO_LOG)
       const { rows, last } = await followed
       const result = await read(connection, rows)
-      if ((await readLog(connection, last + 1)).length > 0)
-        throw new Error('Rows have changed while they were read.')
+      const later = await reading(connection, 'log', transaction =>
+        resultOf(transaction.objectStore('log').getKey(IDBKeyRange.lowerBound(last + 1)))
+      )
+      if (later !== undefined) throw new Error('Rows have changed while they were read.')
       return result
     } catch (error) {
       throw unavailableError(location, error)
@@ -74,16 +80,13 @@ interface KnownLog {
 
 const NO_LOG: KnownLog = { rows: new Map(), last: 0, total: 0 }
 
-/** Reads the log again, unless its last entry is still the same. */
-async function follow(connection: IDBDatabase, known: KnownLog): Promise<KnownLog> {
-  const news = await readLog(connection, known.last)
-  if (news.length === 1 && news[0]?.[0] === known.last && news[0][1]?.total === known.total)
-    return known
-  const entries = known.last === 0 ? news : await readLog(connection, 0)
-  const rows = entries.flatMap(([, entry]) => {
+/** Collects the rows again, unless the last entry is still the same. */
+function replayed(log: LogEntries, known: KnownLog): KnownLog {
+  const [last = 0, { total = 0 } = {}] = [...log].at(-1) ?? []
+  if (last === known.last && total === known.total) return known
+  const rows = [...log.values()].flatMap(entry => {
     if (entry === undefined) throw new Error('An entry of the log is damaged.')
     return entry.rows
   })
-  const [last = 0, entry] = entries.at(-1) ?? []
-  return { rows: new Map(rows), last, total: entry?.total ?? 0 }
+  return { rows: new Map(rows), last, total }
 }

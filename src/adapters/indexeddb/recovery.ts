@@ -6,9 +6,10 @@
  * says so until a write has followed.
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
+import type { LogReader } from './log-reader.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { completion, reading, resultOf } from './requests.ts'
-import { readLog, recordOf, textOf } from './stored-rows.ts'
+import { recordOf, textOf } from './stored-rows.ts'
 import { WriteAheadLog } from './write-ahead-log.ts'
 
 /** Records that are counted at a time. Large rows may have megabytes. */
@@ -26,7 +27,7 @@ export interface Recovered {
 type Place = readonly [store: string, key: IDBValidKey]
 
 /** Earlier openers must be fenced already. */
-export async function recover(connection: IDBDatabase): Promise<Recovered> {
+export async function recover(connection: IDBDatabase, logReader: LogReader): Promise<Recovered> {
   const has = (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
     reading(
       connection,
@@ -34,7 +35,7 @@ export async function recover(connection: IDBDatabase): Promise<Recovered> {
       async of => (await resultOf(of.objectStore(store).getKey(key))) !== undefined
     )
   const [entries, hasReserve, wasLost, hasLargeRows] = await Promise.all([
-    readLog(connection, 0),
+    logReader.read(connection),
     has('meta', 'reserve'),
     has('meta', 'lost'),
     has('large', IDBKeyRange.lowerBound(0))
@@ -46,7 +47,7 @@ export async function recover(connection: IDBDatabase): Promise<Recovered> {
     if (entry === undefined) damaged.push(['log', number])
   }
   const logged =
-    hasReserve && !wasLost && damaged.length === 0 ? entries.at(-1)?.[1]?.total : undefined
+    hasReserve && !wasLost && damaged.length === 0 ? [...entries.values()].at(-1)?.total : undefined
   if (logged !== undefined)
     return { log, total: logged, hasReserve, hasLargeRows, hasLostRows: false }
   const counted = await count(connection, log, damaged)

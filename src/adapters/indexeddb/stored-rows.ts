@@ -15,7 +15,7 @@ import type { ScanRange, StorageRow } from '../../ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
-import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
+import { unpack, type PackedRow } from './packed-rows.ts'
 import { reading, resultOf } from './requests.ts'
 
 /** The latest change of each key in the log, by its text. */
@@ -50,26 +50,6 @@ export const unreadableRow: Uint8Array = new Uint8Array(0)
 
 /** Records that a scan asks each store for at a time. */
 const RECORDS = { first: 4, max: 128 }
-
-/** The entries of the log from a number on; `undefined` for a damaged one. */
-export function readLog(
-  connection: IDBDatabase,
-  from: number
-): Promise<readonly (readonly [number, Packed | undefined])[]> {
-  return reading(connection, ['log', 'meta'], async transaction => {
-    const [log, ahead] = [transaction.objectStore('log'), IDBKeyRange.lowerBound(from)]
-    const [numbers, entries, first = 0] = await Promise.all([
-      resultOf(log.getAllKeys(ahead)),
-      resultOf<unknown[]>(log.getAll(ahead)),
-      resultOf<unknown>(transaction.objectStore('meta').get('first'))
-    ])
-    // An entry in front of the first is from an opener that had been replaced. It was never
-    // acknowledged.
-    return numbers
-      .map((number, index) => [Number(number), unpack(entries[index])] as const)
-      .filter(([number]) => number >= Number(first))
-  })
-}
 
 /** The stored rows of `keys`, all as they were at this call. They are copies. */
 export async function readRows(

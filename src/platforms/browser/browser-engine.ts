@@ -8,6 +8,7 @@ import { EarlyDial } from '../../adapters/libp2p/dialling/early-dial.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
 import { supplyMissingChannel } from '../../adapters/libp2p/patches/missing-channel.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
+import type { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import type { workerClock } from '../../adapters/system/worker-clock.ts'
@@ -79,12 +80,12 @@ function isTcp(address: string): boolean {
 }
 
 /**
- * Gets ready to run the peer that all tabs share, on the database `location`. The slow key
+ * Gets ready to run the peer that all tabs share, on the database `name`. The slow key
  * derivation is done now, not in a takeover.
  */
 export function prepareToLead(
   loadMember: LoadMember,
-  location: string,
+  { name, logReader }: { readonly name: string; readonly logReader: LogReader },
   clock: ReturnType<typeof workerClock>,
   options: PeerOptions,
   { secrets, cluster, ticket, join: [target] }: CheckedPeerOptions
@@ -108,7 +109,7 @@ export function prepareToLead(
       {
         ...platform,
         network,
-        storage: (_name, bytesMax) => leasedStorage(location, bytesMax, term)
+        storage: (_name, bytesMax) => leasedStorage(name, bytesMax, { ...term, logReader })
       },
       options,
       term

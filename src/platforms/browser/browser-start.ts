@@ -1,4 +1,5 @@
 /** What `createPeer` does in a page or a worker before the engine is loaded. */
+import { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { canAskToPersist } from '../../adapters/indexeddb/persisting.ts'
 import { readOnlyRows } from '../../adapters/indexeddb/read-only-rows.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
@@ -52,16 +53,16 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
       "Lasting storage needs Web Locks, which are missing here, as in jsdom. Use storage: 'memory'."
     )
   const name = `dynamesh:${checked.storage}`
-  const clock = workerClock()
+  const [clock, logReader] = [workerClock(), new LogReader()]
   const load: TabPlatform['load'] = async () =>
-    (await engine()).prepareToLead(member, name, clock, options, checked)
+    (await engine()).prepareToLead(member, { name, logReader }, clock, options, checked)
   const platform: TabPlatform = {
     name,
     version: libraryVersion,
     origin: webOrigin,
     clock,
     random: systemRandom(),
-    rows: readOnlyRows(name),
+    rows: readOnlyRows(name, logReader),
     loadOutbox: scripts.outbox,
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from '../browser/bare-browser.ts'
+import { countReads, timesRead } from './database-reads.ts'
 import { LongWay } from './long-way.ts'
 import { atRest, heapMb, spentOn, type Spent } from './meter.ts'
 import { servers, type Server } from './servers.ts'
@@ -20,13 +21,14 @@ export const figures = {
   offline: 'reopened offline, until all rows, ms',
   longestTask: 'longest task of those visits, ms',
   import: 'import of 5,000, ms',
+  timesRead: 'times that a reopening reads the bytes of its database',
   failedCalls: 'calls that fail in an import and a sign-out, at a sixth of the CPU'
 } as const
 
 export type Figures = Readonly<Partial<Record<keyof typeof figures, number>>>
 
 /** They are taken in this order. */
-export const steps = ['far', 'phone', 'days', 'slow'] as const
+export const steps = ['far', 'phone', 'reads', 'days', 'slow'] as const
 
 const [importedCount, idleSeconds, patienceMs] = [5000, 20, 600_000]
 
@@ -139,6 +141,23 @@ class User {
     }
     if (failedCalls === 0) mustEqual('server', (await server.all?.()) ?? [], [...before, ...added])
     return { failedCalls }
+  }
+
+  /** Only a page of dynamesh can sign out, and only its database is known here. */
+  async reads(): Promise<Figures> {
+    const { tab: first } = await this.#open(await this.#launch('reads'), 'whole')
+    if ((await first.evaluate(`'signOut' in bench.app`)) !== true) return {}
+    await atRest(first)
+    await this.quit()
+    this.#setOnline(false)
+    const tab = await (await this.#launch('reads')).open('about:blank')
+    await countReads(tab)
+    await tab.send('Page.navigate', { url: this.#stage.url })
+    await until('the page', () => tab.evaluate(`'bench' in globalThis`))
+    await reached(tab, 'whole')
+    await atRest(tab)
+    this.#setOnline(true)
+    return { timesRead: await timesRead(tab) }
   }
 
   async days(): Promise<Figures> {
