@@ -58,6 +58,11 @@ export class DeleteChecks {
    * Hashes of the tombstones that a peer was told to drop, or told others to drop, by peer and key.
    */
   readonly #orders = new Map<string, Set<string>>()
+  /**
+   * The key's owners as that peer knew them at its latest order. Its ring may change while it digs
+   * the grave, which the new owners then get.
+   */
+  readonly #ownersAtOrder = new Map<string, readonly PeerId[]>()
   /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
   readonly #retried = new Set<PeerId>()
   /** Copies that were reaped, and that were discarded. */
@@ -71,7 +76,10 @@ export class DeleteChecks {
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type !== 'reap' || !message.isOrder) return
     for (const { key, hash } of message.entries) {
-      for (const name of [nameOf(from, key), nameOf(to, key)]) {
+      for (const peer of [from, to]) {
+        const name = nameOf(peer, key)
+        const owners = this.#parts.cluster.ownersInRings(keyText(key), peer).at(-1)
+        if (owners !== undefined) this.#ownersAtOrder.set(name, owners)
         const hashes = this.#orders.get(name) ?? new Set()
         this.#orders.set(name, hashes.add(hash))
       }
@@ -179,7 +187,9 @@ export class DeleteChecks {
       atMs: cluster.time.nowMs
     })
     const owners = cluster.owners(keyText(key), peer)
-    for (const owner of owners) this.#checkOwner(peer, owner, key, record)
+    for (const owner of this.#ownersAtOrder.get(nameOf(peer, key)) ?? owners)
+      this.#checkOwner(peer, owner, key, record)
+    this.#ownersAtOrder.delete(nameOf(peer, key))
     if (owners.length > 1 && this.#orders.get(nameOf(peer, key))?.has(recordHash(record)) !== true)
       this.#parts.found(
         `${peer} reaped ${describeRecord(record)} of ${keyText(key)}, which nobody ordered`

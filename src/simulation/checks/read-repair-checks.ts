@@ -36,8 +36,10 @@ export class ReadRepairChecks {
   /** When a reader last sent an owner a repair of a key. */
   readonly #repairedMs = new Map<string, number>()
 
-  /** When a peer last sent a write of a key. */
+  /** When a peer last sent a write of a key, or was sent its result. */
   readonly #wroteMs = new Map<string, number>()
+  /** The key of each forwarded put, by sender and request number. */
+  readonly #forwarded = new Map<string, string>()
 
   constructor(parts: ReadRepairParts) {
     this.#parts = parts
@@ -48,8 +50,16 @@ export class ReadRepairChecks {
     if (message.type === 'fetch' && message.waitMs === 0)
       this.#fetched.set(`${from} ${message.id}`, toMapKey(message.key))
     else if (message.type === 'fetched') this.#note(to, from, message.id, message.record)
+    else if (message.type === 'put-result')
+      this.#wrote(to, this.#forwarded.get(`${to} ${message.id}`))
     else if (message.type === 'forward-put' || message.type === 'replicate')
-      this.#wroteMs.set(`${from} ${toMapKey(message.key)}`, this.#parts.cluster.time.nowMs)
+      this.#wrote(from, toMapKey(message.key))
+    if (message.type === 'forward-put')
+      this.#forwarded.set(`${from} ${message.id}`, toMapKey(message.key))
+  }
+
+  #wrote(peer: PeerId, key: string | undefined): void {
+    if (key !== undefined) this.#wroteMs.set(`${peer} ${key}`, this.#parts.cluster.time.nowMs)
   }
 
   /** A peer reports an event. */
@@ -72,7 +82,7 @@ export class ReadRepairChecks {
     const { cluster, steadyMs } = this.#parts
     if (steadyMs(peer) <= cluster.time.nowMs - askedAtMs) return
     // The result also includes the peer's own recent writes and hints. Read repair need not spread
-    // those. One that it made during this read can be newer than all replies, and still be known
+    // those. One that was under way during this read can be newer than all replies, and still be known
     // from another read.
     if ((this.#wroteMs.get(`${peer} ${toMapKey(bytesOfKey(key))}`) ?? 0) > askedAtMs) return
     const heard = replied.map(other => this.#toldBy(peer, other, key))

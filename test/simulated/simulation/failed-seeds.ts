@@ -971,5 +971,15 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 7600507,
     operations: 300,
     found: "a server's own write left its watch, when a pause had outlasted the page that names it"
+  },
+  {
+    seed: 7600877,
+    operations: 300,
+    found: 'a check expected a repair with a write of the reader that was still under way'
+  },
+  {
+    seed: 7600897,
+    operations: 300,
+    found: 'a check judged a reaping by a ring that came after it'
   }
 ]
