@@ -46,7 +46,8 @@ export class Steps {
 
   /**
    * An entry recognises a repeated update by its request id, so a first run needs no record. But an
-   * action may fail for hours, and the entry then forgets.
+   * action may fail for hours, and the entry then forgets. And an update that changes nothing leaves
+   * no request id, so a later run would make it to what others have written since.
    */
   readonly update: Applying['update'] = (collection, id, change) => {
     const entry = JSON.stringify([collection.list, id])
@@ -54,9 +55,12 @@ export class Steps {
     this.#updates.set(entry, count)
     const step = this.#optionsOf(entry, count)
     const options = { ...majorityOf(this.#parts.peer).read, ...step }
-    const write = async (): Promise<void> => void (await collection.update(id, change, options))
+    const write = (): Promise<unknown> => collection.update(id, change, options)
+    const recorded = (work: () => unknown): Promise<unknown> =>
+      this.#recorded(entry, step.requestId, async () => void (await work()))
     return this.begun.add(async () => {
-      await (this.#options.isRepeated ? this.#recorded(entry, step.requestId, write) : write())
+      if (this.#options.isRepeated) await recorded(write)
+      else if ((await write()) === undefined) await recorded(() => undefined)
     })
   }
 

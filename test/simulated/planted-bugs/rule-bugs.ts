@@ -9,6 +9,14 @@ const foundByMishap = 'simulated/rules/mishaps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
   {
+    name: 'unchanged-update-has-no-record',
+    breaks: 'an update that changed nothing is made again, to what others have written since',
+    file: 'bindings/actions/steps.ts',
+    find: '(await write()) === undefined',
+    replace: '(await write()) === null',
+    foundBy: 'simulated/rules/once.test.ts'
+  },
+  {
     name: 'agree-ignores-higher-promise',
     breaks: 'two callers of agree both win',
     file: 'bindings/agree/paxos.ts',

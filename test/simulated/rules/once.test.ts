@@ -193,3 +193,22 @@ test('a restore of two backups runs nothing that was done, and then what was ope
   await cluster.run(20_000)
   expect([mails, await sum()]).toEqual([[done, open], 2])
 })
+
+test('an update that has changed nothing is not made again to a later value', async () => {
+  const { cluster, serve, send, isAnswered, sum } = await openShop()
+  let mails = 0
+  const backEnd = serve(process => ({
+    reset: doing(async ({ update, step }) => {
+      await update(countsOf(process.peer), 'sum', count => count && 0)
+      await step('mail', async () => {
+        if (++mails > 1) return
+        await taking(process, 5000)
+        throw new Error('The mail server is down.')
+      })
+    })
+  }))
+  await send('reset')
+  await cluster.runUntil(() => mails > 0)
+  await cluster.ask(backEnd, peer => countsOf(peer).update('sum', addOne))
+  expect([await isAnswered(), mails, await sum()]).toEqual([true, 2, 1])
+})
