@@ -102,6 +102,16 @@ test('a key that may not list multipart uploads sends a large file whole, and sa
   expect(errors).toMatchObject([{ message: expect.stringContaining('ListBucketMultipartUploads') }])
 })
 
+test.each(Object.entries(strangers))(
+  '%s is no refusal of multipart uploads',
+  async (_name, stranger) => {
+    const { storage, proxy } = await bucketOn('a small S3')
+    proxy.before = (request, response, next) =>
+      request.url?.includes('uploads') ? stranger(request, response, next) : next()
+    await expect(storage.extended?.abandon('ada/board/photo')).rejects.toMatchObject(code('ERR_IO'))
+  }
+)
+
 test('an answer that never ends is not read to its end', async () => {
   const { state, open } = await serve()
   const pour = (response: ServerResponse): void =>

@@ -71,13 +71,17 @@ export class S3Bucket {
       : undefined
   }
 
-  /** The elements of the unfinished multipart uploads whose keys begin with `prefix`. */
-  async uploads(prefix: string): Promise<string[]> {
+  /**
+   * The elements of the unfinished multipart uploads whose keys begin with `prefix`. `undefined` if
+   * the key or the server does not allow such a listing.
+   */
+  async uploads(prefix: string): Promise<string[] | undefined> {
     const { root, folder } = await this.#knownPlace()
     const found: string[] = []
     for (let more: Fields = {}; ;) {
       const query = { uploads: '', prefix: folder + prefix, ...more }
       const answer = await this.#send('GET', `${root}/`, { query })
+      if (refusesUploads(answer)) return undefined
       if (!isDocument(answer, 'ListMultipartUploadsResult')) throw unexpected(answer)
       found.push(...elementsOf(answer.text, 'Upload'))
       const [key, id] = ['NextKeyMarker', 'NextUploadIdMarker'].map(tag => textOf(answer.text, tag))
@@ -208,6 +212,13 @@ function isDocument({ status, text }: S3Answer, root: string): boolean {
   const body = text.replace(/^\s*<\?xml[^>]*>/, '').trim()
   const isWhole = body.endsWith(`</${root}>`) || /^<[^>]*\/>$/.test(body)
   return status === 200 && new RegExp(`^<${root}[\\s/>]`).test(body) && isWhole
+}
+
+/** A server without multipart uploads may ignore the query, and list the bucket. */
+function refusesUploads(answer: S3Answer): boolean {
+  const { status, text } = answer
+  const isDenied = status >= 400 && status < 500 && s3CodeOf(text) !== undefined
+  return isDenied || status === 405 || status === 501 || isDocument(answer, 'ListBucketResult')
 }
 
 export function unexpected({ method, status, text }: S3Answer): StoreError {

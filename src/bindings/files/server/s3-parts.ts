@@ -22,11 +22,7 @@ export function s3Parts(
 ): Pick<ExtendedStorage, 'resume' | 'unfinished' | 'abandon'> {
   /** The oldest first. `undefined` if the key or the server does not allow such a listing. */
   async function uploadsOf(prefix: string): Promise<Upload[] | undefined> {
-    const elements = await bucket.uploads(prefix).catch((error: unknown) => {
-      const status = isStoreError(error) ? error.details['status'] : undefined
-      if (status === undefined || Number(status) === 500 || Number(status) > 501) throw error
-    })
-    return elements
+    return (await bucket.uploads(prefix))
       ?.map(element => ({
         path: bucket.keyOf(element),
         uploadId: textOf(element, 'UploadId') ?? '',
