@@ -16,7 +16,7 @@ type NodejsResponse = ServerResponse | Http2ServerResponse
 
 /** Both kinds of response have these methods, but their union cannot be called. */
 interface AnswerWriter {
-  writeHead(status: number, headers: Record<string, string>): unknown
+  writeHead(status: number, headers: Record<string, string | string[]>): unknown
   write(part: Uint8Array): boolean
 }
 
@@ -128,7 +128,11 @@ async function send(
   const cancel = (): void => void reader?.cancel().catch(() => {})
   left.addEventListener('abort', cancel)
   try {
-    answer.writeHead(status, Object.fromEntries(headers))
+    // Cookies cannot be joined into one line, as other headers are.
+    answer.writeHead(status, {
+      ...Object.fromEntries(headers),
+      ...(headers.has('set-cookie') && { 'set-cookie': headers.getSetCookie() })
+    })
     while (!left.aborted) {
       const part = (await reader?.read())?.value
       if (left.aborted) return

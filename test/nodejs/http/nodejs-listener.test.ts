@@ -136,3 +136,15 @@ test('an answer whose parts have failed throws nothing when its client leaves', 
   left.abort()
   expect(ends).toBe(1)
 })
+
+test('each cookie of an answer arrives', async () => {
+  const cookies = ['login=1; Path=/', 'theme=dark; Expires=Wed, 21 Oct 2099 07:28:00 GMT']
+  const headers = cookies.map((cookie): [string, string] => ['set-cookie', cookie])
+  const server = express()
+    .use(nodejsListener(async () => new Response('', { headers })))
+    .listen(0, '127.0.0.1')
+  onTestFinished(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`)
+  expect(response.headers.getSetCookie()).toEqual(cookies)
+})
