@@ -39,8 +39,9 @@ function spelledAsKept(pathname: string) {
 }
 
 self.addEventListener('install', event => {
-  // The browser's own cache may have the files of the last version.
-  const requests = paths.map(path => new Request(path, { cache: 'no-cache' }))
+  // The browser's own cache may have the files of the last version. And a redirect leads to a
+  // login, which must not be kept in place of the page.
+  const requests = paths.map(path => new Request(path, { cache: 'no-cache', redirect: 'error' }))
   event.waitUntil(caches.open(cacheName).then(cache => cache.addAll(requests)))
 })
 self.addEventListener('message', event => event.waitUntil(self.skipWaiting()))
