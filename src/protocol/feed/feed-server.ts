@@ -37,7 +37,8 @@ import { minus, plus } from './list-sums.ts'
 import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
 import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
-import { bytesOfItem, noItems, packItems } from './page-items.ts'
+import { bytesOfItem } from './page-items.ts'
+import { noItems, packItems } from './page-packer.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** Larger replies take the bulk lane. */

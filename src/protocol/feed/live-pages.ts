@@ -25,7 +25,8 @@ import { Machine, Timer } from '../machine/io.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { CoOwners, type CoOwnersParts } from './co-owners.ts'
 import type { ListLog } from './list-logs.ts'
-import { bytesOfItem, noItems, packItems } from './page-items.ts'
+import { bytesOfItem } from './page-items.ts'
+import { noItems, packItems } from './page-packer.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** The time between two pages of a list that keeps changing. A screen needs them no faster. */

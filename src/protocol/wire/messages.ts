@@ -459,7 +459,7 @@ export const messages = {
     /** The state that the page leads to. Absent: the sender has had no state of the cursor. */
     state: listState(5),
     /**
-     * Records with their items' names, as `feed/page-items.ts` packs them. The values of a large
+     * Records with their items' names, as `feed/page-packer.ts` packs them. The values of a large
      * one are given by their sizes.
      */
     items: bytes(6, frameBytesMax),

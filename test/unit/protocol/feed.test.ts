@@ -20,8 +20,9 @@ import {
   type Cursor
 } from '../../../src/protocol/feed/cursor.ts'
 import { checkOf, sumOf } from '../../../src/protocol/feed/list-sums.ts'
-import { pack, unpack } from '../../../src/protocol/feed/packing.ts'
-import { packItems, unpackItems } from '../../../src/protocol/feed/page-items.ts'
+import { unpack } from '../../../src/protocol/feed/packing.ts'
+import { unpackItems } from '../../../src/protocol/feed/page-items.ts'
+import { pack, packItems } from '../../../src/protocol/feed/page-packer.ts'
 import { aRequest } from '../../setup/cast.ts'
 
 const name = encodeUtf8('todos')

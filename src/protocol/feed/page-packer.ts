@@ -1,0 +1,79 @@
+/** An owner packs the items of a page once, however many watchers get them. */
+import { Writer } from '../../core/bytes/codec.ts'
+import type { KeyCopy } from '../wire/messages.ts'
+import { repeatBytesMin, type Repeat } from './packing.ts'
+import { forReaders, itemsCodec } from './page-items.ts'
+
+const hashBits = 14
+/** How many earlier places with the same hash are compared. */
+const candidatesMax = 8
+
+export const noItems: Uint8Array = new Uint8Array(0)
+
+/**
+ * The keys lose `prefix`, which names their list. A lone sibling names the latest `namesMax` of the
+ * writes that it has superseded, and those that its context cannot cover.
+ */
+export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
+  if (items.length === 0) return noItems
+  const out = new Writer()
+  itemsCodec.write(out, {
+    items: items.map(({ key, record }) => ({
+      key: key.subarray(prefix.length),
+      record: forReaders(record, namesMax)
+    }))
+  })
+  return pack(out.view())
+}
+
+export function pack(bytes: Uint8Array): Uint8Array {
+  const repeats = repeatsIn(bytes)
+  const out = new Writer(bytes.length + 16)
+  const literals: Uint8Array[] = []
+  let end = 0
+  out.varint(bytes.length)
+  out.varint(repeats.length)
+  for (const { at, length, distance } of repeats) {
+    for (const number of [at - end, length, distance]) out.varint(number)
+    literals.push(bytes.subarray(end, at))
+    end = at + length
+  }
+  for (const literal of [...literals, bytes.subarray(end)]) out.raw(literal)
+  return out.finish()
+}
+
+function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  // Places count from 1, so that 0 means none.
+  const latest = new Int32Array(2 ** hashBits)
+  const earlier = new Int32Array(bytes.length)
+  const repeats: Repeat[] = []
+  for (let at = 0, end = 0; at + repeatBytesMin <= bytes.length; at++) {
+    const hash = Math.imul(view.getInt32(at), 0x9e3779b1) >>> (32 - hashBits)
+    earlier[at] = latest[hash] as number
+    latest[hash] = at + 1
+    const repeat = at < end ? undefined : longestRepeat(bytes, at, earlier)
+    if (repeat === undefined) continue
+    repeats.push(repeat)
+    end = at + repeat.length
+  }
+  return repeats
+}
+
+function longestRepeat(bytes: Uint8Array, at: number, earlier: Int32Array): Repeat | undefined {
+  let [longest, distance] = [0, 0]
+  for (
+    let tried = 0, from = (earlier[at] as number) - 1;
+    from >= 0 && tried < candidatesMax;
+    tried++
+  ) {
+    let length = 0
+    while (at + length < bytes.length && bytes[from + length] === bytes[at + length]) length++
+    if (length > longest) {
+      longest = length
+      distance = at - from
+    }
+    from = (earlier[from] as number) - 1
+  }
+  return longest < repeatBytesMin ? undefined : { at, length: longest, distance }
+}
