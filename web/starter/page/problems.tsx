@@ -30,7 +30,7 @@ export function Problems({ session }: { session: AppSession | undefined }) {
         <p role='alert' key={problem.id}>
           <span>{problem.reason}</span>{' '}
           {!isPartlyDone(problem) && <button onClick={() => problem.retry()}>Try again</button>}
-          <button onClick={() => dismiss(problem)}>Dismiss</button>
+          {!isStuck(problem) && <button onClick={() => dismiss(problem)}>Dismiss</button>}
         </p>
       ))}
     </>
@@ -39,6 +39,11 @@ export function Problems({ session }: { session: AppSession | undefined }) {
 
 function isPartlyDone(problem: SessionProblem) {
   return problem.kind === 'action' && ['stuck', 'abandoned'].includes(problem.action.code)
+}
+
+/** The back ends go on trying such an action, and only an operator can end it. */
+function isStuck(problem: SessionProblem) {
+  return problem.kind === 'action' && problem.action.code === 'stuck'
 }
 
 async function dismiss(problem: SessionProblem) {
