@@ -23,7 +23,10 @@ export const exitCode = {
 /** One line for each exit code, for `--help`. */
 export const exitCodeHelp: readonly (readonly [code: number, meaning: string])[] = [
   [exitCode.ok, 'done'],
-  [exitCode.notFound, 'the key has no value; of start: the cluster does not let this peer in'],
+  [
+    exitCode.notFound,
+    'the key has no value, or no stuck action has that id; of start: the cluster does not let this peer in'
+  ],
   [
     exitCode.siblings,
     'the key has several concurrent values and the command needs to know what to do with them'
