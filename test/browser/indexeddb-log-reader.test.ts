@@ -44,7 +44,9 @@ async function readByEngine(): Promise<string | undefined> {
     logReader
   })
   await storage.open()
-  return firstValue(storage).finally(() => storage.close())
+  const value = await firstValue(storage)
+  await storage.close()
+  return value
 }
 
 test('the engine fetches only the end of a log that its page has read', async () => {

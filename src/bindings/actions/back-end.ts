@@ -204,8 +204,9 @@ export class BackEnd implements ActionServer {
   }
 
   #tookInbox(name: string, entry: RangeEntry, isLive: boolean): void {
-    const [sender, inbox] = [senderNamed(name), inboxIn(entry)]
+    const sender = senderNamed(name)
     if (sender === undefined) return
+    const inbox = inboxIn(entry, sender.peerId)
     this.#change(sender, queue => queue.setInbox(inbox, isLive))
     this.#tidying.tookInbox(sender, inbox)
   }

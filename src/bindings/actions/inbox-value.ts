@@ -5,11 +5,14 @@
  * each by a *stub*, which has no input. A stub has its id in the field `answered`, so pages and back
  * ends of 0.3.0 read past it. A page that knows stubs ends its list with a mark.
  */
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { actionsMax, valueBytesMax } from '../../core/limits.ts'
+import { backupDot } from '../../core/versions/client-dots.ts'
+import { formatDot } from '../../core/versions/dot.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { actionOf, anyJson, elementsIn, inOrder, type StoredAction } from './stored.ts'
+import { actionOf, anyJson, elementsIn, inOrder, lifted, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -51,10 +54,17 @@ export function mergedInbox(lists: readonly List[]): List {
   return merged.filter(({ id }) => !retried.has(id))
 }
 
-export function inboxIn({ values, siblings, context }: RangeEntry): InboxValue {
+export function inboxIn({ values, siblings, context }: RangeEntry, peerId: string): InboxValue {
   // A device merges its siblings into one value, so more than a value can hold is no real inbox.
   let bytes = 0
-  const read = values.filter(({ length }) => (bytes += length) <= valueBytesMax).map(decoded)
+  const read = siblings.flatMap(({ value, dot, requestId }) => {
+    if (value === undefined || (bytes += value.length) > valueBytesMax) return []
+    const { list, isMarked } = decoded(value)
+    const isFromBackup = (): boolean =>
+      dot === formatDot(backupDot(peerId as PeerId, requestId as RequestId))
+    const isRestored = list.some(waitsForWrites) && isFromBackup()
+    return { list: isRestored ? list.map(afterRestore) : list, isMarked }
+  })
   const actions = mergedInbox(read.map(({ list }) => list))
   return {
     actions: actions.slice(0, actionsMax),
@@ -63,6 +73,18 @@ export function inboxIn({ values, siblings, context }: RangeEntry): InboxValue {
     writtenMs: Math.max(0, ...siblings.map(({ wallTimeMs }) => Math.floor(wallTimeMs))),
     context
   }
+}
+
+function waitsForWrites({ held }: StoredAction): boolean {
+  return held?.length === 0
+}
+
+/**
+ * A device's backup has the writes that its actions wait for, and a restore pauses the back ends
+ * until all of it has arrived. The device may be gone, and would then never lift its marks.
+ */
+function afterRestore(action: StoredAction): StoredAction {
+  return waitsForWrites(action) ? lifted(action) : action
 }
 
 function stubOf({ id, order, name, retries }: StoredAction): unknown {

@@ -12,7 +12,7 @@ import type { Live } from '../../support/live.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec } from './inbox-value.ts'
-import { anyJson, retriesMax, type StoredAction } from './stored.ts'
+import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -71,7 +71,6 @@ export class Inbox {
   /** Takes the marks off these held actions. */
   async lift(ids: ReadonlySet<string>): Promise<void> {
     const isMeant = ({ id, held }: StoredAction): boolean => held !== undefined && ids.has(id)
-    const lifted = ({ held: _held, ...action }: StoredAction): StoredAction => action
     await this.#entries.update(this.#sender, list =>
       list?.some(isMeant) === true
         ? list.map(action => (isMeant(action) ? lifted(action) : action))

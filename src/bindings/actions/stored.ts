@@ -118,6 +118,11 @@ export function inOrder(lists: readonly (readonly StoredAction[])[]): readonly S
   return [...byId.values()]
 }
 
+/** The action without its mark `held`. */
+export function lifted({ held: _held, ...action }: StoredAction): StoredAction {
+  return action
+}
+
 /** The actions that may run now. Those behind a held action keep their order. */
 export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAction[] {
   const at = actions.findIndex(({ held }) => held !== undefined)

@@ -7,7 +7,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
 import { grantsKey, grantsList, grantsRoom, type Grant } from '../../core/members/grants.ts'
 import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../wire/messages.ts'
-import { isMintedBy } from './client-dots.ts'
+import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
  * What a client sends to keep its connections and its view. It takes no grant, and no part of a

@@ -19,7 +19,7 @@ import { compareDots, unknownDot, type Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
 import type { VectorEntry } from '../../core/versions/version-vector.ts'
 import type { Task } from '../machine/task.ts'
-import { isMintedBy } from './client-dots.ts'
+import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
  * A place in a list whose size a grant bounds, to be released when the write has ended. Or why

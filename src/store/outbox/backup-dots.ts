@@ -6,26 +6,12 @@
  * context, as if it had seen that copy of itself. From there the dot passes to every write that
  * follows, and into the key's grave, and an import finds it superseded like any other.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import { sha256 } from '../../core/bytes/hash.ts'
-import { actorOf, type PeerId, type ReplicaId, type RequestId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../core/identifiers.ts'
 import { contextTokenActorsMax } from '../../core/limits.ts'
 import { covers, withDots, type CausalContext } from '../../core/versions/causal-context.ts'
-import type { Dot } from '../../core/versions/dot.ts'
 import { descends } from '../../core/versions/order.ts'
-import { clientMintingId } from '../../protocol/access/client-dots.ts'
-import { utf8 } from '../../support/text.ts'
+import { backupDot } from '../../core/versions/client-dots.ts'
 import type { OutboxEntry } from './entry.ts'
-
-/**
- * It is the same in every backup of a device. It is the device's own, because owners believe a
- * client no other dot that they lack.
- */
-export function backupDot(device: PeerId, request: RequestId): Dot {
-  const hash = toHex(sha256(utf8(`dynamesh backup ${request}`)))
-  const replica = clientMintingId(device, hash.slice(0, 16) as ReplicaId)
-  return { actor: actorOf(replica, Number.parseInt(hash.slice(16, 24), 16)), counter: 1 }
-}
 
 /**
  * Gives each unacknowledged entry of one key its backup dot, and those of the entries that it has

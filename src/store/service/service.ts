@@ -177,7 +177,7 @@ export function serviceOf(peer: Lifecycle) {
       if (memberCode === undefined || !isMemberRun(run))
         throw new StoreError(
           'ERR_FORBIDDEN',
-          'Owners take only its own writes from a client. Import the backup through a server.'
+          'A client cannot import. Give the backup to a server, with `dynamesh restore`.'
         )
       return memberCode.importBackup(run, peer.requests, chunksFrom(peer, caller), {
         stale,

@@ -35,7 +35,7 @@ import {
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { ClientPeer } from '../../protocol/roles/client-peer.ts'
-import type { PeerPlatform } from './member-code.ts'
+import type { MemberCode, PeerPlatform } from './member-code.ts'
 import { Reads } from '../requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import { sparingLogger } from '../runtime/sparing-logger.ts'
@@ -259,9 +259,7 @@ async function startOn(
   const options = isClient
     ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
     : given
-  // A client has copies only if it once was a member, or wrote offline with release 817c4ac.
-  const memberCode =
-    isClient && !(await hasCopies(storage, state)) ? undefined : await platform.loadMemberCode()
+  const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
   const ringPeer = createRingPeer(
     { platform, Role: memberCode?.MemberPeer ?? ClientPeer },
     options,
@@ -412,6 +410,16 @@ async function startOn(
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
+}
+
+/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
+async function memberCodeIfNeeded(
+  platform: PeerPlatform,
+  storage: Storage,
+  state: StorageState,
+  isClient: boolean
+): Promise<MemberCode | undefined> {
+  return isClient && !(await hasCopies(storage, state)) ? undefined : platform.loadMemberCode()
 }
 
 async function addressesToJoin(

@@ -9,6 +9,14 @@ const foundByMishap = 'simulated/rules/mishaps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
   {
+    name: 'restored-action-stays-held',
+    breaks: "an action from a lost device's backup waits for that device for ever",
+    file: 'bindings/actions/inbox-value.ts',
+    find: 'held?.length === 0',
+    replace: 'held?.length === -1',
+    foundBy: 'simulated/rules/order.test.ts'
+  },
+  {
     name: 'unchanged-update-has-no-record',
     breaks: 'an update that changed nothing is made again, to what others have written since',
     file: 'bindings/actions/steps.ts',

@@ -11,13 +11,11 @@ const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })
 
 type Repeat = (delayMs: number, act: () => void) => void
 
-/** What `decide` reads of the soup, after a device has done this offline. */
-async function decidedAfter(
-  work: (peer: Peer, publish: () => Promise<unknown>, everyMs: Repeat) => Promise<unknown>
-): Promise<readonly (string | undefined)[]> {
+/** A device, and a back end that notes what `decide` reads of the soup. */
+async function publishing() {
   const stage = new Stage({ partitions: 8 })
   const { cluster } = stage
-  await stage.addServers(3)
+  const servers = await stage.addServers(3)
   const read: (string | undefined)[] = []
   stage.addBackEnd(process =>
     stage.serve(process, {
@@ -33,6 +31,14 @@ async function decidedAfter(
   const grants = [{ prefix: 'recipes', read: true, write: true }]
   const device = stage.addDevice('ada', grants, (_process, actions) => (page = actions))
   await cluster.run(5000)
+  return { stage, cluster, servers, device, read, actions: () => page ?? expect.unreachable() }
+}
+
+/** What `decide` reads of the soup, after a device has done this offline. */
+async function decidedAfter(
+  work: (peer: Peer, publish: () => Promise<unknown>, everyMs: Repeat) => Promise<unknown>
+): Promise<readonly (string | undefined)[]> {
+  const { stage, cluster, device, read, actions } = await publishing()
   const others = cluster.peers.filter(peer => peer !== device)
   cluster.partition([device], others)
   await cluster.run(30_000)
@@ -41,7 +47,7 @@ async function decidedAfter(
       act()
       everyMs(delayMs, act)
     })
-  await cluster.ask(device, peer => work(peer, async () => page?.send('publish', null), everyMs))
+  await cluster.ask(device, peer => work(peer, () => actions().send('publish', null), everyMs))
   cluster.heal()
   await cluster.runUntil(() => read.length > 0)
   return read
@@ -117,4 +123,24 @@ test('an action waits on the screen until its effect is there, although its answ
     return recipes.snapshot().entries
   })
   expect(shown).toMatchObject([{ value: 'Soup' }])
+})
+
+test("an action in a lost device's backup runs after the edit before it", async () => {
+  const { cluster, servers, device, read, actions } = await publishing()
+  cluster.network.isolate(device)
+  await cluster.run(30_000)
+  const backup: Uint8Array[] = []
+  await cluster.ask(device, async peer => {
+    await recipesOf(peer).put('soup', 'leek')
+    await actions().send('publish', null)
+    for await (const chunk of peer.export()) backup.push(chunk)
+  })
+  await cluster.ask(servers[0] ?? expect.unreachable(), peer => peer.import(backup))
+  await cluster.run(60_000)
+  expect(read).toEqual(['leek'])
+
+  // If the device turns up again, its action has been done.
+  cluster.network.reconnect(device)
+  await cluster.runUntil(() => actions().live().snapshot().waiting.length === 0)
+  expect([read, actions().live().snapshot().waiting]).toEqual([['leek'], []])
 })

@@ -18,7 +18,7 @@ import {
 } from '../../../src/core/versions/causal-context.ts'
 import { parseDot, type Dot } from '../../../src/core/versions/dot.ts'
 import { nothingSeen, type ValueSize } from '../../../src/core/versions/record.ts'
-import { clientMintingId } from '../../../src/protocol/access/client-dots.ts'
+import { clientMintingId } from '../../../src/core/versions/client-dots.ts'
 import { encodeHello } from '../../../src/protocol/membership/hello.ts'
 import {
   fetchOf,
