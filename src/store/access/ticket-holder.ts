@@ -136,6 +136,8 @@ export class TicketHolder {
     const waitMs = this.held === undefined ? timeoutMs : startWaitMs
     // The other tabs cannot be asked yet. If this one has no login, they must not lose theirs.
     const mayKeep = isTakeover && this.#sources.hasFunction && this.#isValid(this.held)
+    // Nor is the ticket due half a second later, when this tab's would replace it.
+    if (mayKeep) this.#pauseMs = 0
     const fetching = mayKeep ? this.#ask(this.#usualTab).then(() => undefined) : this.#fetch()
     const failure = await atMost(this.#platform.clock, waitMs, fetching)
     if (typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable) {

@@ -8,6 +8,14 @@ const quotas = 'simulated/scenarios/quotas.test.ts'
 
 export const accessBugs: readonly PlantedBug[] = [
   {
+    name: 'takeover-replaces-ticket',
+    breaks: "another user's tab replaces the ticket just after it has taken the lead",
+    file: 'store/access/ticket-holder.ts',
+    find: 'if (mayKeep) this.#pauseMs = 0',
+    replace: 'if (mayKeep) this.#pauseMs = 500',
+    foundBy: 'simulated/scenarios/tab-tickets.test.ts'
+  },
+  {
     name: 'room-grant-covers-keys',
     breaks: 'a grant for a room stores data',
     file: 'core/members/grants.ts',
