@@ -11,7 +11,7 @@ import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import type * as Engine from '../platforms/browser/browser-engine.ts'
 import type * as Migrations from '../platforms/browser/browser-migrations.ts'
 import { platformBefore } from '../platforms/browser/page-platform.ts'
-import type { Platform } from '../store/runtime/platform.ts'
+import { releasedPlatform, type ReleasedPlatform } from '../store/service/released-platform.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -54,10 +54,10 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
  *
  * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
  */
-export function browserPlatform(): Platform {
+export function browserPlatform(): ReleasedPlatform {
   // If the engine does not load, the parts that need it say so when they are called.
   importEngine().catch(() => undefined)
-  return platformBefore(page => loaded?.engineParts(page, importMember))
+  return releasedPlatform(platformBefore(page => loaded?.engineParts(page, importMember)))
 }
 
 const importMember: Engine.LoadMember = () => import('../platforms/browser/browser-member.ts')

@@ -14,7 +14,7 @@ import * as storedOutbox from '../store/outbox/stored-overlay.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
 import * as member from '../platforms/browser/browser-member.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
-import type { Platform } from '../store/runtime/platform.ts'
+import { releasedPlatform, type ReleasedPlatform } from '../store/service/released-platform.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -41,6 +41,6 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
  *
  * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
  */
-export function browserPlatform(): Platform {
-  return engine.browserPlatform(async () => member)
+export function browserPlatform(): ReleasedPlatform {
+  return releasedPlatform(engine.browserPlatform(async () => member))
 }

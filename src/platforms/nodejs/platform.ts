@@ -11,15 +11,16 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
-import { memberCode, type PeerPlatform } from '../../store/service/member-code.ts'
+import { memberCode } from '../../store/service/member-code.ts'
+import { releasedPlatform, type ReleasedPlatform } from '../../store/service/released-platform.ts'
 import { rowMigration } from '../../store/disk/row-format.ts'
 
 /** The Node.js platform. */
-export function nodejsPlatform(): PeerPlatform {
+export function nodejsPlatform(): ReleasedPlatform {
   rowMigration.provide(() => import('../../store/disk/migration/migration.ts'))
   const clock = systemClock()
   const random = systemRandom()
-  return {
+  return releasedPlatform({
     defaults: {
       weight: 4,
       durable: true,
@@ -45,5 +46,5 @@ export function nodejsPlatform(): PeerPlatform {
     isLocal,
     checkAddress,
     onGoodbye: () => () => undefined
-  }
+  })
 }

@@ -1,5 +1,6 @@
 /** Whose ticket the tabs of one device share, as time passes. */
 import { expect, test } from 'vitest'
+import { isStoreError } from '../../../src/core/errors.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
@@ -22,7 +23,7 @@ test("the next leading tab keeps Ada's ticket until it is due", async () => {
     await cluster.run(afterMs)
     const read = peer.get('ada').then(
       () => 'allowed',
-      (error: unknown) => Reflect.get(Object(error), 'code')
+      (error: unknown) => (isStoreError(error) ? error.code : error)
     )
     await cluster.run(3000)
     return read
