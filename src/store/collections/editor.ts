@@ -9,9 +9,9 @@
  * like any concurrent write.
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
-import { withoutValue } from '../../core/identifiers.ts'
+import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { folded } from '../../core/request-names.ts'
+import { folded, retryIdOf } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
@@ -200,8 +200,8 @@ export class Editor {
       ? undefined
       : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
     const rendered = renderedAmong(made?.base ?? [])
-    const call = (): Promise<PutResult> =>
-      this.#link.call(
+    const call = async (): Promise<PutResult> => {
+      const written = await this.#link.call(
         'update',
         { signal: request.signal, back },
         edit.key,
@@ -209,6 +209,11 @@ export class Editor {
         rendered.length === 0 ? request : { ...request, rendered },
         asShown
       )
+      // If this tab has hung in the middle of the call, the leader has written the edit as it was
+      // shown, or its draft, and no round has told the id.
+      edit.setRequest(retryIdOf(written.requestId as RequestId))
+      return written
+    }
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
     writer?.noteSuccess()
     return result
