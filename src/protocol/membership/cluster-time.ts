@@ -14,7 +14,7 @@ import { clusterTimeLeadMsMax } from '../../core/limits.ts'
 import type { Instant } from '../machine/io.ts'
 import { decodeNote } from './contact-note.ts'
 
-const silenceMsMin = 15_000
+export const silenceMsMin = 15_000
 
 export class ClusterTime {
   /** Age at which tombstones are reaped. */

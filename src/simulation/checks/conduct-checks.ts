@@ -250,8 +250,6 @@ export class ConductChecks {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#there(call)
     if (!there.includes(coordinator)) return
-    // No quorum can be had over a link whose queue is longer than the call's timeout.
-    if (this.#cluster.network.lines.overloadedUntilMs > call.askedAtMs) return
     // An owner that still lacks copies does not count for a strict read.
     const counts = (owner: PeerId): boolean => {
       const { ringPeer } = this.#cluster.peer(owner)
@@ -281,6 +279,8 @@ export class ConductChecks {
   #there({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
     const lastedMs = this.#cluster.time.nowMs - askedAtMs
     if (!this.#run.isCalm || this.#steadyMs(peer) < lastedMs + noticedAfterMs) return []
+    // No peer answers in time over a link whose queue is longer than the call's timeout.
+    if (this.#cluster.network.lines.overloadedUntilMs > askedAtMs) return []
     return this.#cluster
       .running()
       .filter(

@@ -20,6 +20,7 @@ import {
 } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, ProtocolEvent } from '../../protocol/machine/effect.ts'
+import { silenceMsMin } from '../../protocol/membership/cluster-time.ts'
 import type { Message } from '../../protocol/wire/messages.ts'
 import { keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
@@ -126,14 +127,18 @@ export class DeleteChecks {
   }
 
   /**
-   * How far the cluster time of those that `peer` is not connected to is ahead of its own: to them
-   * the delete is older by that.
+   * How far the cluster time of others is ahead of that of `peer`: to them the delete is older by
+   * that. One that has just connected has counted on into its silence, and may not have said so yet.
    */
   #leadOfOthers(peer: PeerId): number {
     const { cluster } = this.#parts
     const timeOf = (counting: PeerId): number => cluster.peer(counting).ringPeer?.time.latestMs ?? 0
-    const others = cluster.running().filter(other => !cluster.network.isConnected(peer, other.peer))
-    return Math.max(0, ...others.map(other => timeOf(other.peer) - timeOf(peer)))
+    const leadOf = (other: PeerId): number =>
+      Math.min(
+        timeOf(other) - timeOf(peer),
+        cluster.network.isConnected(peer, other) ? silenceMsMin : Infinity
+      )
+    return Math.max(0, ...cluster.running().map(other => leadOf(other.peer)))
   }
 
   /** A row was deleted, possibly because a tombstone was reaped. */

@@ -23,7 +23,9 @@ const UNDER_WAY = ['storage', 'puts', 'calls', 'gets'] as const
 
 /** Observes an idle cluster and returns the problems found. */
 export async function quietProblems(cluster: Cluster): Promise<readonly string[]> {
-  await cluster.run(calmMs)
+  // A get repairs when its last reply has come, which a slow link may still be carrying.
+  const queuedMs = Math.max(cluster.network.lines.emptyAtMs - cluster.time.nowMs, 0)
+  await cluster.run(queuedMs + calmMs)
   const found = new Set<string>()
   const { observer } = cluster
   // The operator may evict a lost member only now, which moves copies.

@@ -27,6 +27,11 @@ export class Uplinks {
   /** When each direction of a link is free again, by message size class. */
   readonly #freeAtMs = new Map<string, number>()
 
+  /** When the links will have carried all that is queued on them. */
+  get emptyAtMs(): number {
+    return Math.max(0, ...this.#freeAtMs.values())
+  }
+
   /** Sets a peer's link. Without one, its messages get no extra delay. */
   set(peer: PeerId, line: Uplink | undefined): void {
     if (line === undefined) this.#lines.delete(peer)

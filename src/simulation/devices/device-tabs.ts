@@ -47,6 +47,8 @@ export class DeviceTabs {
   /** The tabs that wait for `stop()`. One that leads serves the others until its calls have ended. */
   readonly #stopping = new Set<SimulatedTab>()
   readonly #haltedAtMs = new WeakMap<SimulatedTab, number>()
+  /** When leading tabs woke that had been replaced. */
+  readonly #deposedAtMs: number[] = []
   #changedAtMs = 0
   #termBeganAtMs = 0
   #latestLeader: SimulatedTab | undefined
@@ -69,6 +71,11 @@ export class DeviceTabs {
       ({ inBrowser: tab }) =>
         tab?.isLeading === true && tab.halt === undefined && tab !== this.#latestLeader
     )
+  }
+
+  /** True if a replaced leader had just woken then, and told what it could no longer store. */
+  didDeposedLeaderTell(atMs: number): boolean {
+    return this.#deposedAtMs.some(wokeMs => wokeMs <= atMs && atMs <= wokeMs + inFlightMs)
   }
 
   /** The browser has started. It opens some tabs at once, and the others a little later. */
@@ -180,6 +187,7 @@ export class DeviceTabs {
     if (inBrowser.isLeading && inBrowser !== this.#latestLeader) {
       const sinceMs = (this.#haltedAtMs.get(inBrowser) ?? nowMs) - storedWithinMs
       for (const screen of tab.screens) screen.wokeDeposed(sinceMs, nowMs + inFlightMs)
+      this.#deposedAtMs.push(nowMs)
     }
     inBrowser.resume()
   }

@@ -131,10 +131,7 @@ export class SyncStatus {
       )
       if (!device.hadLoginTrouble)
         scene.found('REFUSED', `${device.name} lists a write as refused with ${write.error.code}`)
-      // A failing disk may have missed an acknowledgement. The next run then sends the write again,
-      // and that attempt may be refused.
-      if (scene.hadFailingDisk(device.name) && write.error.outcome !== 'none')
-        this.#withdrawConfirmed(write)
+      if (write.error.outcome !== 'none') this.#withdrawConfirmed(write)
       // A refused write also stands for the earlier ones that it has replaced, and these have left
       // no mark in it.
       for (const edit of device.unconfirmed()) {
@@ -157,12 +154,20 @@ export class SyncStatus {
   }
 
   /**
-   * The device's own edits in a write may leave its screens with it. The owners must still have
-   * those that they have confirmed.
+   * A failing disk, or a leading tab that was being replaced, may not have stored an
+   * acknowledgement. The write is then sent again, and that attempt may be refused. Its edits may
+   * leave the device's screens with it. The owners must still have those that they have confirmed.
    */
   #withdrawConfirmed({ values }: RefusedWrite): void {
     const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
-    for (const edit of this.#scene.edits.by(this.#device.name))
-      if (marks.includes(edit.mark)) edit.wasWithdrawn = true
+    const [scene, device] = [this.#scene, this.#device]
+    for (const edit of scene.edits.by(device.name)) {
+      if (!marks.includes(edit.mark) || edit.wasWithdrawn) continue
+      if (scene.hadFailingDisk(device.name)) edit.wasWithdrawn = true
+      else if (device.sharing?.didDeposedLeaderTell(edit.confirmedAtMs) === true) {
+        edit.wasWithdrawn = true
+        scene.excuse('failedRepeat')
+      }
+    }
   }
 }

@@ -8,6 +8,7 @@
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Prng } from '../../core/prng.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { Item } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PutResult } from '../../store/api/requests.ts'
@@ -42,6 +43,8 @@ export interface SharedSetProfile {
 export class SharedSet {
   /** How often a watch took back an element that was never acknowledged, and that no owner had. */
   excused = 0
+  /** How often it took back an item that an owner lacked, and that a wrong clock had dated. */
+  misdated = 0
   readonly #cluster: Cluster
   readonly #random: Prng
   readonly #profile: SharedSetProfile
@@ -213,8 +216,10 @@ export class SharedSet {
     if (!this.isDone) this.#watchSoon(watch)
   }
 
-  #lostSight(peer: PeerId, missing: Elements): void {
+  #lostSight(peer: PeerId, gone: Elements): void {
     const cluster = this.#cluster
+    const missing = gone.filter(shown => !this.#isMisdatedAndLacking(peer, shown))
+    this.misdated += gone.length - missing.length
     const atOwners = (key: string): readonly string[] =>
       cluster.owners(key, peer).flatMap(owner => cluster.copyValues(owner, key))
     const inSet = atOwners(`${name}:${id}`).flatMap(text => JSON.parse(text) as Elements)
@@ -222,6 +227,25 @@ export class SharedSet {
     const held = new Set([...inSet, ...listed.map(key => shownItem(key.slice(name.length + 1)))])
     const atNoOwner = missing.filter(element => !held.has(element))
     this.#lostSights.push({ peer, missing, atNoOwner, atMs: cluster.time.nowMs })
+  }
+
+  /**
+   * A watch dates what it loads from its peer's replica by the coordinator's clock. If an item seems
+   * old by that, the watch believes an owner that lacks it.
+   */
+  #isMisdatedAndLacking(peer: PeerId, shown: string): boolean {
+    const cluster = this.#cluster
+    const key = this.#listed.find(each => shownItem(each.slice(name.length + 1)) === shown)
+    const [written] = (key === undefined ? undefined : cluster.copy(peer, key))?.siblings ?? []
+    if (key === undefined || written === undefined) return false
+    const { clock, ringPeer } = cluster.peer(peer)
+    const isOld = (atMs: number): boolean =>
+      Math.abs(clock.wallMs() - atMs) > (ringPeer?.time.graceMs ?? Infinity) / 2
+    return (
+      isOld(wallTimeMs(written.wallTime)) &&
+      !isOld(this.#addedAt.get(shown)?.get(peer) ?? 0) &&
+      cluster.owners(key, peer).some(owner => cluster.copy(owner, key) === undefined)
+    )
   }
 
   /** A watch goes by its peer's wall clock, which may jump. */

@@ -231,7 +231,8 @@ class Simulation {
   #excuses(): Record<string, number> {
     const counts = [
       ['a peer hands a deleted key over, and is then cut off', this.#shown?.excused ?? 0],
-      ['a write reaches no owner, and its only holder goes', this.#set.excused]
+      ['a write reaches no owner, and its only holder goes', this.#set.excused],
+      ['a wrong clock dates a write, and an owner misses it', this.#set.misdated]
     ] as const
     return Object.fromEntries(
       counts

@@ -1086,6 +1086,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/watching.test.ts'
   },
   {
+    name: 'replica-is-always-old',
+    breaks: 'a watch believes an owner that lacks what the replica here has just got',
+    file: 'store/local/stored-view.ts',
+    find: '(ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),',
+    replace: '(ms, { wallTime }) => Math.min(ms, wallTimeMs(wallTime)),',
+    foundBy: 'simulated/scenarios/watching.test.ts'
+  },
+  {
     name: 'late-digest-repairs-nothing',
     breaks: 'a read does not fetch the value of a newer digest that comes late',
     file: 'protocol/requests/quorum-read.ts',

@@ -332,6 +332,20 @@ describe('a watched range', () => {
     await cluster.run(90_000)
     expect(shown).toEqual(['owners: added'])
   })
+
+  test('keeps in a browser what its replica has just got, and a server has missed', async () => {
+    const cluster = await clusterOf(2)
+    const tab = await addTab(cluster, 1)
+    cluster.withholds = ({ to, message }) =>
+      to === ben && (message.type === 'replicate' || message.type === 'handoff')
+    await cluster.put(ada, 'list/a', 'added', { quorum: 2 })
+    const shown = watchListAt(cluster, tab)
+    await cluster.run(2000)
+    cluster.crash(ada)
+    await cluster.run(90_000)
+    expect(shown.at(-1)).toBe('owners: added')
+    expect(shown.filter(each => !each.endsWith('added'))).toEqual([])
+  })
 })
 
 describe('a watch drops a value whose tombstone was reaped', () => {

@@ -981,5 +981,37 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 7600897,
     operations: 300,
     found: 'a check judged a reaping by a ring that came after it'
+  },
+  {
+    seed: 7800920,
+    operations: 300,
+    tabs: true,
+    found: 'a put that the leader had finished for a hanging tab hid a concurrent value there'
+  },
+  {
+    seed: 7800891,
+    operations: 300,
+    tabs: true,
+    found: 'checker: a replaced leader confirmed an edit, whose repetition was then refused'
+  },
+  {
+    seed: 7900223,
+    operations: 300,
+    found: 'checker: a server behind an overloaded link counted as there'
+  },
+  {
+    seed: 7900278,
+    operations: 300,
+    found: 'excused: a wrong clock dated an item, and an owner had missed it'
+  },
+  {
+    seed: 7900416,
+    operations: 300,
+    found: 'checker: the quiet time began while a slow link still carried replies'
+  },
+  {
+    seed: 7900452,
+    operations: 300,
+    found: 'checker: a peer that had just connected was ahead in cluster time'
   }
 ]
