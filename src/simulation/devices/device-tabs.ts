@@ -153,13 +153,14 @@ export class DeviceTabs {
   }
 
   /** Returns the function that lets the tab go on. */
-  suspend({ inBrowser, name }: AppTab, halt: Halt): () => void {
+  suspend({ inBrowser, name, edits }: AppTab, halt: Halt): () => void {
     if (inBrowser === undefined || inBrowser.halt !== undefined) return () => undefined
     this.#scene.note(name, () => (halt === 'hangs' ? halt : `is ${halt}`))
     this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
     if (inBrowser.isLeading && halt !== 'frozen') this.#expectTakeover(name)
     this.#haltedAtMs.set(inBrowser, this.#scene.nowMs)
+    for (const edit of edits) edit.wasHalted ||= edit.fate === 'under way'
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
   }

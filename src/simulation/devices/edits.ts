@@ -56,6 +56,8 @@ export interface Edit extends Place, Author {
   confirmedAtMs: number
   /** True once a refusal, or a restored backup, has taken it out of its device's view. */
   wasWithdrawn: boolean
+  /** True if its tab was frozen or hung during its call. */
+  wasHalted: boolean
   /**
    * True if its device has had the chance to notice that a server lost it, and to send it again.
    */
@@ -130,6 +132,7 @@ export class Edits {
       storedAtMs: Infinity,
       confirmedAtMs: Infinity,
       wasWithdrawn: false,
+      wasHalted: false,
       isRecoverable: false,
       holders: new Map()
     }

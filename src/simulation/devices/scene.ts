@@ -44,6 +44,7 @@ export const excuses = {
   deposed: 'a replaced leading tab wakes, and its successor is cut off',
   lateEdit: 'a tab halts until its edit is overdue, and delivers it late',
   failedRepeat: 'the leading tab changes, and an edit that a tab repeats then fails',
+  blindPut: 'a page puts just after a reload, and its tab halts in that call',
   secondCopy: 'an acknowledgement is lost, and a member is cut off as it repeats the write',
   restoredOwner: 'a browser that owns a list is restored, and no server answers its reader',
   lostHeir: 'a server loses a replaced write, and the device that replaced it is lost',

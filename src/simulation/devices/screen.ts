@@ -276,9 +276,12 @@ export class Screen {
     )
     const copied = back.filter(edit => this.#isSecondCopy(edit))
     if (copied.length > 0) scene.excuse('secondCopy')
+    const beside = back.filter(edit => this.#staysBesidePut(edit, edits, gone.get(edit)))
+    if (beside.length > 0) scene.excuse('blindPut')
     const undeleted = back.filter(
       edit =>
         !copied.includes(edit) &&
+        !beside.includes(edit) &&
         !this.#isUnstored(gone.get(edit)) &&
         !isExcused(gone.get(edit), scene.edits.replacersOf(edit), !this.#mayReappear(edit))
     )
@@ -397,6 +400,21 @@ export class Screen {
       const first = own && copy && writeOf(copy, own.request)
       return first !== undefined && first.dot.actor !== own?.dot.actor
     })
+  }
+
+  /**
+   * A put hides its entry's value during its call. If its tab halts, the leader writes it without
+   * that tab, and replaces only what the put had seen.
+   */
+  #staysBesidePut(edit: Edit, edits: readonly Edit[], goneAtMs = -1): boolean {
+    return edits.some(
+      put =>
+        put.kind === 'put' &&
+        put.tab === this.#tab &&
+        put.wasHalted &&
+        !put.saw.has(edit) &&
+        isWithin({ fromMs: put.calledAtMs, untilMs: put.confirmedAtMs }, goneAtMs)
+    )
   }
 
   #hasSlowDisk(): boolean {

@@ -1013,5 +1013,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 7900452,
     operations: 300,
     found: 'checker: a peer that had just connected was ahead in cluster time'
+  },
+  {
+    seed: 8000002,
+    operations: 300,
+    tabs: true,
+    found: 'excused: a put before its entry had loaded, in which the tab froze'
   }
 ]
