@@ -24,6 +24,7 @@ import {
   indexedRow
 } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
+import { clockLeadKey } from '../membership/clock-lead.ts'
 import { contactKey } from '../membership/contact-note.ts'
 import type { Membership } from '../membership/membership.ts'
 import { takeMintingId } from '../membership/minting-id.ts'
@@ -89,6 +90,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       membership.identityRow(),
       indexedRow,
       takeMintingId,
+      { type: 'delete', key: clockLeadKey },
       ...(member?.damagedCopies.metaRows() ?? []),
       ...fixedRows
     ]
