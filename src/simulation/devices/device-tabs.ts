@@ -112,6 +112,10 @@ export class DeviceTabs {
       this.#changed()
       if (event !== 'begins') return this.#leaderLost()
       scene.count('tab leads')
+      // The disk may have filled, and dropped what the device had kept, while the last leader hung.
+      if (this.#latestLeader?.isHanging === true && scene.hadFailingDisk(this.#device.host.peer))
+        for (const screen of this.#device.tabs.flatMap(({ screens }) => screens))
+          screen.mayTakeBack(0, scene.nowMs, 'unstored')
       this.#termBeganAtMs = scene.nowMs
       this.#latestLeader = inBrowser
     }

@@ -1019,5 +1019,21 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'excused: a put before its entry had loaded, in which the tab froze'
+  },
+  {
+    seed: 8000663,
+    operations: 300,
+    tabs: true,
+    found: 'excused: the disk filled while the leading tab hung'
+  },
+  {
+    seed: 8100526,
+    operations: 300,
+    found: 'a damaged row with the lead of the clock was never mended'
+  },
+  {
+    seed: 8100539,
+    operations: 300,
+    found: 'two connected peers that took each other for evicted never compared views'
   }
 ]
