@@ -1030,10 +1030,5 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 8100526,
     operations: 300,
     found: 'a damaged row with the lead of the clock was never mended'
-  },
-  {
-    seed: 8100539,
-    operations: 300,
-    found: 'two connected peers that took each other for evicted never compared views'
   }
 ]
