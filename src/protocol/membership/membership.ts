@@ -176,9 +176,11 @@ export class Membership extends Machine<MembershipParts> {
   start(): void {
     this.#publish()
     this.#every(membershipMs.exchange, () => {
-      const peers = this.parts.detector
-        .connectedPeers()
-        .filter(each => this.parts.neighbourhood.neighbours.has(each))
+      // An evicted member that is still connected may have missed the news, and may itself take
+      // this peer for evicted. Neither would ever begin an exchange.
+      const isPartner = (each: PeerId): boolean =>
+        this.parts.neighbourhood.neighbours.has(each) || this.#view.get(each)?.status === 'evicted'
+      const peers = this.parts.detector.connectedPeers().filter(isPartner)
       const peer = peers[this.#options.random.below(Math.max(peers.length, 1))]
       if (peer !== undefined && this.parts.clientViews.takesTurn(peer)) this.compare(peer)
     })

@@ -45,6 +45,8 @@ export class SharedSet {
   excused = 0
   /** How often it took back an item that an owner lacked, and that a wrong clock had dated. */
   misdated = 0
+  /** How often it took back an element that only evicted members had. */
+  evicted = 0
   readonly #cluster: Cluster
   readonly #random: Prng
   readonly #profile: SharedSetProfile
@@ -202,9 +204,9 @@ export class SharedSet {
           const missing =
             before?.filter(element => !value.includes(element) && this.#isYoungAt(peer, element)) ??
             []
-          // A peer that has evicted all others is the only owner, and a watch takes back what no
-          // owner has.
-          if (missing.length > 0 && !hasEvictedAllOthers(asked)) this.#lostSight(peer, missing)
+          const inRing = missing.filter(element => !this.#isOnlyAtEvicted(asked, element))
+          this.evicted += missing.length - inRing.length
+          if (inRing.length > 0) this.#lostSight(peer, inRing)
           shown = { value, from }
           if (this.isDone) return
         }
@@ -220,13 +222,32 @@ export class SharedSet {
     const cluster = this.#cluster
     const missing = gone.filter(shown => !this.#isMisdatedAndLacking(peer, shown))
     this.misdated += gone.length - missing.length
-    const atOwners = (key: string): readonly string[] =>
-      cluster.owners(key, peer).flatMap(owner => cluster.copyValues(owner, key))
-    const inSet = atOwners(`${name}:${id}`).flatMap(text => JSON.parse(text) as Elements)
-    const listed = this.#listed.filter(key => atOwners(key).length > 0)
-    const held = new Set([...inSet, ...listed.map(key => shownItem(key.slice(name.length + 1)))])
-    const atNoOwner = missing.filter(element => !held.has(element))
+    const atNoOwner = missing.filter(
+      shown => !cluster.owners(this.#keyOf(shown), peer).some(owner => this.#holds(owner, shown))
+    )
     this.#lostSights.push({ peer, missing, atNoOwner, atMs: cluster.time.nowMs })
+  }
+
+  #keyOf(shown: string): string {
+    const isItem = (key: string): boolean => shownItem(key.slice(name.length + 1)) === shown
+    return this.#listed.find(isItem) ?? `${name}:${id}`
+  }
+
+  #holds(peer: PeerId, shown: string): boolean {
+    const key = this.#keyOf(shown)
+    return this.#cluster
+      .copyValues(peer, key)
+      .some(text => this.#listed.includes(key) || (JSON.parse(text) as Elements).includes(shown))
+  }
+
+  /**
+   * An operator has evicted members that were only cut off, before they had handed over. The owners
+   * that remain count as complete, and a watch takes back what none of them has.
+   */
+  #isOnlyAtEvicted(watcher: Peer, shown: string): boolean {
+    const statuses = new Map(watcher.members().map(({ peerId, status }) => [peerId, status]))
+    const holders = this.#cluster.peers.filter(peer => this.#holds(peer, shown))
+    return holders.length > 0 && holders.every(peer => statuses.get(peer) === 'evicted')
   }
 
   /**
@@ -235,9 +256,9 @@ export class SharedSet {
    */
   #isMisdatedAndLacking(peer: PeerId, shown: string): boolean {
     const cluster = this.#cluster
-    const key = this.#listed.find(each => shownItem(each.slice(name.length + 1)) === shown)
-    const [written] = (key === undefined ? undefined : cluster.copy(peer, key))?.siblings ?? []
-    if (key === undefined || written === undefined) return false
+    const key = this.#keyOf(shown)
+    const [written] = cluster.copy(peer, key)?.siblings ?? []
+    if (!this.#listed.includes(key) || written === undefined) return false
     const { clock, ringPeer } = cluster.peer(peer)
     const isOld = (atMs: number): boolean =>
       Math.abs(clock.wallMs() - atMs) > (ringPeer?.time.graceMs ?? Infinity) / 2
@@ -261,11 +282,6 @@ export class SharedSet {
     const running = this.#cluster.running()
     return running[this.#random.below(Math.max(running.length, 1))]?.peer
   }
-}
-
-function hasEvictedAllOthers(peer: Peer): boolean {
-  const others = peer.members().filter(({ self, status }) => !self && status !== 'left')
-  return others.length > 0 && others.every(({ status }) => status === 'evicted')
 }
 
 function shownItem(element: string | undefined): string {

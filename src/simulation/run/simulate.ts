@@ -232,7 +232,8 @@ class Simulation {
     const counts = [
       ['a peer hands a deleted key over, and is then cut off', this.#shown?.excused ?? 0],
       ['a write reaches no owner, and its only holder goes', this.#set.excused],
-      ['a wrong clock dates a write, and an owner misses it', this.#set.misdated]
+      ['a wrong clock dates a write, and an owner misses it', this.#set.misdated],
+      ['all holders of a write are cut off, and an operator evicts them', this.#set.evicted]
     ] as const
     return Object.fromEntries(
       counts

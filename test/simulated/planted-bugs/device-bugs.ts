@@ -134,7 +134,7 @@ const ofDevices: readonly PlantedBug[] = [
 ]
 
 const ofTabs: readonly PlantedBug[] = [
-  // Each of these three does to everybody what the checks excuse after two faults.
+  // Each of these four does to everybody what the checks excuse after two faults.
   {
     name: 'next-leader-has-no-copies',
     breaks: 'what a feed has brought leaves the screen when another tab takes over',
@@ -150,6 +150,14 @@ const ofTabs: readonly PlantedBug[] = [
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
     check: 'OVERDUE'
+  },
+  {
+    name: 'put-leaves-a-conflict',
+    breaks: 'the value that any put has hidden comes back beside it',
+    file: editor,
+    find: 'leavingOut(plan.seen, stale)',
+    replace: 'leavingOut(plan.seen, change.isPut ? siblings : stale)',
+    check: 'UNDELETED'
   },
   {
     name: 'failed-edit-takes-its-entry',

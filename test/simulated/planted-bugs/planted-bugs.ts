@@ -1085,6 +1085,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: 'return isRecent && protocol.hasHint(key)',
     foundBy: 'simulated/scenarios/watching.test.ts'
   },
+  // It does after any lag what the checks excuse after a wrong clock, or a wrong eviction.
+  {
+    name: 'watch-believes-lagging-owner',
+    breaks: 'a watch takes back what an owner lacks, although a member of the ring has it',
+    file: 'store/watch/watched-items.ts',
+    find: 'const order = compareRecords(item.record, record)',
+    replace: "const order = key.length > 0 ? 'older' : compareRecords(item.record, record)"
+  },
   {
     name: 'replica-is-always-old',
     breaks: 'a watch believes an owner that lacks what the replica here has just got',

@@ -1030,5 +1030,15 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 8100526,
     operations: 300,
     found: 'a damaged row with the lead of the clock was never mended'
+  },
+  {
+    seed: 8100539,
+    operations: 300,
+    found: 'two connected peers that took each other for evicted never compared views'
+  },
+  {
+    seed: 8100885,
+    operations: 300,
+    found: "a retry was dated by its peer's wrong clock, although the first attempt had the time"
   }
 ]
