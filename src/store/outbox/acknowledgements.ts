@@ -38,14 +38,17 @@ export class Acknowledgements {
     )
     // Owners that knew the write already have written nothing, so their answer has no time.
     const isRepetition = wallTime === 0
-    const writtenAt = isRepetition ? hybridTime(entry.madeAtMs, []) : wallTime
+    const first = isRepetition ? this.#firstAttemptOf(entry) : undefined
+    const writtenAt = isRepetition
+      ? (first?.receipt?.wallTime ?? hybridTime(entry.madeAtMs, []))
+      : wallTime
     const receipt = new Receipt(dot, stamp, writtenAt)
     receipt.isUnreadRepetition = isRepetition
     receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
     // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
     // Only with a caller's id can the first attempt have been another call.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
-      this.#takeSeenOfFirstAttempt(entry, receipt)
+      this.#takeSeenOfFirstAttempt(entry, first, receipt)
     this.#becomeHeldOrDelivered(entry, receipt, outcome)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
     const answer: PutOutcome = this.#steps.isDevice
@@ -63,15 +66,22 @@ export class Acknowledgements {
     this.#steps.forgetOldest()
   }
 
+  #firstAttemptOf(retry: OutboxEntry): OutboxEntry | undefined {
+    return this.#steps.entries
+      .of(retry.name)
+      .find(other => other.request === retry.request && other.receipt !== undefined)
+  }
+
   /**
    * A caller writes, reads the key again, and retries the write with the newer context. The owners
    * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
    * the write would hide them. Only an entry of the first attempt knows what that had seen.
    */
-  #takeSeenOfFirstAttempt(retry: OutboxEntry, receipt: Receipt): void {
-    const first = this.#steps.entries
-      .of(retry.name)
-      .find(other => other.request === retry.request && other.receipt !== undefined)
+  #takeSeenOfFirstAttempt(
+    retry: OutboxEntry,
+    first: OutboxEntry | undefined,
+    receipt: Receipt
+  ): void {
     retry.seen = first?.seen ?? nothingSeen
     retry.follows = first?.follows ?? []
     if (first !== undefined) receipt.readBack = first.receipt?.readBack
