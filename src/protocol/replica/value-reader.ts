@@ -1,6 +1,6 @@
 /** A replica's reads of the values that have rows of their own (`value-rows.ts`). */
 import { valueReadsMax } from '../../core/limits.ts'
-import type { Dot } from '../../core/versions/dot.ts'
+import { formatDot, type Dot } from '../../core/versions/dot.ts'
 import { withoutEvent } from '../../core/versions/record-excerpts.ts'
 import { isAtHand } from '../../core/versions/record-values.ts'
 import type { Sibling } from '../../core/versions/record.ts'
@@ -8,7 +8,6 @@ import { Machine } from '../machine/io.ts'
 import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
 import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { RowChange } from './row-operation.ts'
-import { dotName } from './value-rows.ts'
 
 export class ValueReader extends Machine<{
   readonly replica: {
@@ -33,7 +32,7 @@ export class ValueReader extends Machine<{
     return this.parts.replica.update(key, row => {
       const isNamed =
         row?.record.siblings.some(
-          sibling => dotName(sibling.dot) === dotName(dot) && !isAtHand(sibling)
+          sibling => formatDot(sibling.dot) === formatDot(dot) && !isAtHand(sibling)
         ) === true
       if (row === undefined || !isNamed)
         return { row, operations: [{ type: 'delete', key: valueKey(key, dot) }] }

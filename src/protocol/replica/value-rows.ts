@@ -7,7 +7,7 @@
  * first copy that does not. If it is missing or damaged, the copy forgets that write and gets it
  * back from the other owners.
  */
-import type { Dot } from '../../core/versions/dot.ts'
+import { formatDot } from '../../core/versions/dot.ts'
 import { valueBytes, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
 import { isAtHand, isWhole, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import { sizeOnly } from '../../core/versions/record-excerpts.ts'
@@ -39,10 +39,10 @@ export function withValueRows(
     return sizeOnly(sibling)
   })
   const named = new Set(
-    siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [dotName(sibling.dot)]))
+    siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [formatDot(sibling.dot)]))
   )
   for (const sibling of before?.record.siblings ?? [])
-    if (!isAtHand(sibling) && !named.has(dotName(sibling.dot)))
+    if (!isAtHand(sibling) && !named.has(formatDot(sibling.dot)))
       operations.push({ type: 'delete', key: valueKey(key, sibling.dot) })
   return {
     row:
@@ -51,10 +51,6 @@ export function withValueRows(
         : { ...after, record: { context: after.record.context, siblings } },
     operations
   }
-}
-
-export function dotName({ actor, counter }: Dot): string {
-  return `${actor}:${counter}`
 }
 
 /** Keys of a copy's value rows, in order. For code that reads the storage directly. */
