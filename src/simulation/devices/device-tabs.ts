@@ -136,6 +136,11 @@ export class DeviceTabs {
     if (inBrowser === undefined) return
     this.#scene.note(tab.name, () => `ends by a ${how}`)
     tab.inBrowser = undefined
+    // A page that stops lives on until its calls have ended. To the next page, they are the open
+    // calls of another tab, which it need not show yet.
+    const open = tab.edits.find(({ fate }) => fate === 'under way')
+    if (how === 'stop' && open !== undefined)
+      for (const screen of tab.screens) screen.forget(open.calledAtMs)
     tab.closed(this.#device.hadLoginTrouble)
     this.#stopping.add(inBrowser)
     const close = (): void => {

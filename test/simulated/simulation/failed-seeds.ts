@@ -1040,5 +1040,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 8100885,
     operations: 300,
     found: "a retry was dated by its peer's wrong clock, although the first attempt had the time"
+  },
+  {
+    seed: 8300388,
+    operations: 300,
+    tabs: true,
+    found: 'a check expected a new page to show the open put of the page that was still stopping'
   }
 ]
