@@ -781,10 +781,15 @@ export const checkpointBytes: number = 2 * 1024 * 1024
 /** Entries in that log at which a checkpoint begins. */
 export const checkpointEntries = 1024
 /**
- * Pages of a browser's storage whose rows stay in memory after a read. Past it the cache starts
- * empty.
+ * Pages of a browser's storage whose rows stay in memory after a read. Past it the oldest
+ * page goes.
  */
 export const cachedPagesMax = 256
+/**
+ * Pages of a browser's storage that an app has read to draw early, and that stay in memory until its
+ * engine has read them too. Past it the engine reads the oldest from the disk again.
+ */
+export const earlyPagesMax = 1024
 /**
  * Damaged rows that a storage remembers so as to set them aside when they are overwritten; further
  * ones are overwritten without a copy.

@@ -1,12 +1,13 @@
-/** A page's early reads and its engine share what they have read of the log. */
+/** A page's early reads and its engine share what they have read of the log and of the pages. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { indexedDbStorage, leasedStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
 import { LogReader } from '../../src/adapters/indexeddb/log-reader.ts'
 import { readOnlyRows } from '../../src/adapters/indexeddb/read-only-rows.ts'
-import { bytesOf, numbered, put, textOf } from '../../src/conformance/storage-tools.ts'
+import { bytesOf, del, numbered, put, textOf } from '../../src/conformance/storage-tools.ts'
 import { checkpointBytes } from '../../src/core/limits.ts'
-import type { Storage } from '../../src/ports/storage.ts'
-import { removeDatabase } from './databases.ts'
+import { prng } from '../../src/core/prng.ts'
+import type { ScanRange, Storage } from '../../src/ports/storage.ts'
+import { removeDatabase, withDatabase } from './databases.ts'
 
 let name: string
 let logReader: LogReader
@@ -36,7 +37,7 @@ async function firstValue(rows: Pick<Storage, 'read'>): Promise<string | undefin
 
 const readEarly = () => firstValue(readOnlyRows(`dynamesh:${name}`, logReader))
 
-async function readByEngine(): Promise<string | undefined> {
+async function openEngine(): Promise<Storage> {
   const lease = new AbortController().signal
   const storage = leasedStorage(`dynamesh:${name}`, undefined, {
     lease,
@@ -44,24 +45,105 @@ async function readByEngine(): Promise<string | undefined> {
     logReader
   })
   await storage.open()
+  return storage
+}
+
+async function readByEngine(): Promise<string | undefined> {
+  const storage = await openEngine()
   const value = await firstValue(storage)
   await storage.close()
   return value
 }
 
-test('the engine fetches only the end of a log that its page has read', async () => {
+async function scanned(rows: Pick<Storage, 'scan'>, range: ScanRange): Promise<string[][]> {
+  const found = []
+  for await (const { key, value } of rows.scan(range))
+    found.push([textOf(key) ?? '', textOf(value) ?? ''])
+  return found
+}
+
+/** Returns a function that gives the records that a store has handed out since this call. */
+function recordsFetched(store: string): () => unknown[] {
+  const spies = (['get', 'getAll'] as const).map(call => vi.spyOn(IDBObjectStore.prototype, call))
+  return () =>
+    spies.flatMap(({ mock }) =>
+      mock.results.flatMap(({ value }, at) =>
+        (mock.contexts[at] as IDBObjectStore).name === store
+          ? ((value as IDBRequest<unknown>).result ?? [])
+          : []
+      )
+    )
+}
+
+test('a page and its engine fetch each entry of the log once', async () => {
   await write(200, 'milk')
-  expect(await readEarly()).toBe('milk')
-  const getAll = vi.spyOn(IDBObjectStore.prototype, 'getAll')
+  const entries = await withDatabase(name, database => database.count('log'))
+  const fetched = recordsFetched('log')
+  const rows = readOnlyRows(`dynamesh:${name}`, logReader)
+  expect([await firstValue(rows), await firstValue(rows)]).toEqual(['milk', 'milk'])
   expect(await readByEngine()).toBe('milk')
-  const fetched = getAll.mock.results.flatMap(({ value }, at) =>
-    (getAll.mock.contexts[at] as IDBObjectStore).name === 'log'
-      ? (value as IDBRequest<unknown[]>).result
-      : []
-  )
-  // The last entry that the page knew, and the one by which the engine has taken over.
-  expect(fetched).toHaveLength(2)
+  // With the entry by which the engine has taken over.
+  expect(fetched()).toHaveLength(entries + 1)
 })
+
+test('a page and its engine fetch each page once, and a later scan reads the disk', async () => {
+  await write(3000, 'm'.repeat(1000))
+  const pages = await withDatabase(name, database => database.count('pages'))
+  expect(pages).toBeGreaterThan(50)
+  const [fetched, all] = [recordsFetched('pages'), { prefix: new Uint8Array() }]
+  const early = await scanned(readOnlyRows(`dynamesh:${name}`, logReader), all)
+  const storage = await openEngine()
+  expect(await scanned(storage, all)).toEqual(early)
+  expect(early).toHaveLength(3000)
+  expect(fetched()).toHaveLength(pages)
+  await scanned(storage, all)
+  expect(fetched().length).toBeGreaterThanOrEqual(2 * pages)
+  await storage.close()
+})
+
+test('early reads and the engine agree with a plain map, while both tabs make checkpoints', async () => {
+  const [random, model] = [prng('shared pages'), new Map<string, string>()]
+  const anyKey = (): string => numbered(random.below(3000))
+  const change = async (storage: Storage, mark: string): Promise<void> => {
+    const changes = Array.from({ length: random.below(900) }, () => ({
+      key: anyKey(),
+      value: random.below(5) === 0 ? undefined : mark.padEnd(random.below(1800), 'v')
+    }))
+    await storage.write(changes.map(({ key, value }) => (value ? put(key, value) : del(key))))
+    for (const { key, value } of changes)
+      if (value === undefined) model.delete(key)
+      else model.set(key, value)
+  }
+  const compare = async (rows: Pick<Storage, 'read' | 'scan'>): Promise<void> => {
+    const [from = '', before = ''] = [anyKey(), anyKey()].sort()
+    const isBackwards = random.below(3) === 0
+    const range = { prefix: new Uint8Array(), from: bytesOf(from), before: bytesOf(before) }
+    const owed = [...model]
+      .filter(([key]) => from <= key && key < before)
+      .sort(([a], [b]) => (a < b === isBackwards ? 1 : -1))
+    expect(await scanned(rows, { ...range, isBackwards })).toEqual(owed)
+    const keys = Array.from({ length: 30 }, anyKey)
+    expect((await rows.read(keys.map(bytesOf))).map(textOf)).toEqual(keys.map(at => model.get(at)))
+  }
+  for (let visit = 0; visit < 8; visit++) {
+    logReader = new LogReader()
+    const early = readOnlyRows(`dynamesh:${name}`, logReader)
+    await compare(early)
+    if (visit % 2 === 1) {
+      const other = indexedDbStorage(name)
+      await other.open()
+      await change(other, `other ${visit}`)
+      await other.close()
+    }
+    const storage = await openEngine()
+    for (let round = 0; round < 3; round++) {
+      await compare(early)
+      await change(storage, `own ${visit}.${round}`)
+      await compare(storage)
+    }
+    await storage.close()
+  }
+}, 60_000)
 
 test.each([
   ['more entries', 10, 'eggs'],
@@ -71,6 +153,28 @@ test.each([
   await readEarly()
   await write(keys, value)
   expect(await readByEngine()).toBe(value)
+})
+
+test('the engine drops the pages of an early read when a checkpoint has ended since', async () => {
+  const other = indexedDbStorage(name)
+  await other.open()
+  const rows = (value: string) =>
+    Array.from({ length: 1100 }, (_, at) => put(numbered(at), value.repeat(500)))
+  const entries = () => withDatabase(name, database => database.getAllKeys('log'))
+  const finishCheckpoint = async (): Promise<void> => {
+    const [first] = await entries()
+    while ((await entries())[0] === first) await other.write([put('~', 'filler')])
+  }
+  await other.write(rows('milk'))
+  await finishCheckpoint()
+  const early = readOnlyRows(`dynamesh:${name}`, logReader)
+  expect(await firstValue(early)).toMatch(/^milk/)
+  // The entry that the early read has seen last stays in the log, and shows no change.
+  await other.write(rows('eggs'))
+  expect(await firstValue(early)).toMatch(/^eggs/)
+  await finishCheckpoint()
+  await other.close()
+  expect(await readByEngine()).toMatch(/^eggs/)
 })
 
 test('the engine takes nothing from a database that was replaced by one of the same shape', async () => {

@@ -21,7 +21,7 @@ import { isFirstFormat } from './earlier-database.ts'
 import { rebuilding } from './rebuilding.ts'
 import { evictedError } from './evicted-error.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
-import { LogReader } from './log-reader.ts'
+import { LogReader, type LogRecord } from './log-reader.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
@@ -31,6 +31,7 @@ import {
   DamagedPage,
   readRows,
   readStretch,
+  type InMemory,
   type Stretch,
   type Wanted
 } from './stored-rows.ts'
@@ -142,7 +143,11 @@ export class IndexedDbDatabase {
       if (!STORES.every(store => connection.objectStoreNames.contains(store)))
         throw foreignError(options.name)
       const entered = await enter(connection, options)
-      const recovered = await recover(unwrap(connection), options.logReader ?? new LogReader())
+      const recovered = await recover(
+        unwrap(connection),
+        options.logReader ?? new LogReader(),
+        entered.sealed
+      )
       // Only a peer that starts asks whether rows were lost.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
       database = new IndexedDbDatabase(connection, options.name, entered, recovered)
@@ -192,20 +197,20 @@ export class IndexedDbDatabase {
     this.#connection.close()
   }
 
+  get #inMemory(): InMemory {
+    const { rows: logged, cache } = this.#log
+    return { logged, cache, isEarly: false, hasLargeRows: this.#hasLargeRows }
+  }
+
   /** Stored rows of `keys`. */
   read(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return this.#reading(connection =>
-      readRows(connection, this.#log.rows, keys, {
-        cache: this.#log.cache,
-        hasLargeRows: this.#hasLargeRows
-      })
-    )
+    return this.#reading(connection => readRows(connection, this.#inMemory, keys))
   }
 
   /** The first rows of a scan. */
   stretch(wanted: Wanted): Promise<Stretch> {
     return this.#reading(connection =>
-      readStretch(connection, this.#log.rows, wanted, keys => this.read(keys))
+      readStretch(connection, this.#inMemory, wanted, keys => this.read(keys))
     )
   }
 
@@ -410,6 +415,8 @@ async function connectCurrent(
 interface Entered {
   readonly epoch: number
   readonly wasLeftOpen: boolean
+  /** The last entry of the log, if this opener has sealed it. */
+  readonly sealed: LogRecord | undefined
 }
 
 /** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
@@ -436,17 +443,16 @@ async function enterWith(
     const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])
     const before = typeof stored === 'number' ? stored : undefined
     const epoch = own ?? (before ?? 0) + (hasRoom ? 1 : 0)
-    if (own === undefined && hasRoom) {
-      await Promise.all([
-        // Also after a clean close: an opener at the quota could not say that it is open.
-        meta.put(0, epoch - 1),
-        meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX)),
-        meta.put(epoch, 'epoch'),
-        meta.put(epoch, 'open'),
-        seal(unwrap(transaction).objectStore('log'))
-      ])
-    }
-    return { last: before, epoch, wasLeftOpen: open !== undefined }
+    const found = { last: before, epoch, wasLeftOpen: open !== undefined, sealed: undefined }
+    if (own !== undefined || !hasRoom) return found
+    await Promise.all([
+      // Also after a clean close: an opener at the quota could not say that it is open.
+      meta.put(0, epoch - 1),
+      meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX)),
+      meta.put(epoch, 'epoch'),
+      meta.put(epoch, 'open')
+    ])
+    return { ...found, sealed: await seal(unwrap(transaction).objectStore('log')) }
   })
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')

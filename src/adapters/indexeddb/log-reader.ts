@@ -1,61 +1,79 @@
 /**
  * Reads the write-ahead log, which may have megabytes. A page reads it to draw early, and its engine
  * does a moment later. An entry never changes, so the two share a reader that fetches each one once.
+ * They share its cache of pages too, which is right for as long as the log has lost no entry.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { unpack, type Packed } from './packed-rows.ts'
+import { PageCache } from './page-cache.ts'
 import { reading, resultOf } from './requests.ts'
 
 /** The entries by their numbers, in order; `undefined` for a damaged one. */
 export type LogEntries = ReadonlyMap<number, Packed | undefined>
 
+/** An entry as it is stored. */
+export interface LogRecord {
+  readonly number: number
+  readonly bytes: unknown
+}
+
 interface KnownLog {
   readonly entries: LogEntries
-  /** The last entry. While it is stored with these bytes, the database is still the same one. */
-  readonly lastNumber: number
-  readonly lastRecord: Uint8Array
+  readonly first: number
+  /** While the last entry is stored with these bytes, the database is still the same one. */
+  readonly last: LogRecord
 }
 
 export class LogReader {
+  readonly pages: PageCache = new PageCache()
   #known: KnownLog | undefined
 
-  async read(connection: IDBDatabase): Promise<LogEntries> {
+  /** `seen` is an entry that the caller has just read, which may save reading it again. */
+  async read(connection: IDBDatabase, seen?: LogRecord): Promise<LogEntries> {
     const known = this.#known
-    const [numbers, records, first = 0] = await reading(connection, ['log', 'meta'], of =>
+    const isSeen = known !== undefined && isSame(seen, known.last)
+    const [numbers, records, stored = 0] = await reading(connection, ['log', 'meta'], of =>
       Promise.all([
         resultOf(of.objectStore('log').getAllKeys()) as Promise<number[]>,
         resultOf(
-          of.objectStore('log').getAll(IDBKeyRange.lowerBound(known?.lastNumber ?? 0))
+          of.objectStore('log').getAll(IDBKeyRange.lowerBound(known?.last.number ?? 0, isSeen))
         ) as Promise<Uint8Array[]>,
         resultOf<unknown>(of.objectStore('meta').get('first'))
       ])
     )
+    const first = Number(stored)
     const fetched = new Map(records.map((record, at) => [numbers.at(at - records.length), record]))
     const entries = new Map(
       numbers
         // An entry in front of the first is from an opener that had been replaced. It was never
         // acknowledged.
-        .filter(number => number >= Number(first))
+        .filter(number => number >= first)
         .map(number => [
           number,
           fetched.has(number) ? unpack(fetched.get(number)) : known?.entries.get(number)
         ])
     )
     const isSound = ![...entries.values()].includes(undefined)
-    const [lastNumber, lastRecord] = [numbers.at(-1), records.at(-1)]
+    const recordAt = (number = 0): LogRecord => ({ number, bytes: fetched.get(number) })
     this.#known = undefined
+    if (known?.first !== first) this.pages.clear()
     // An opener drops a damaged entry for good, so only the disk may call one damaged.
     if (
       known !== undefined &&
-      !(isSound && isSame(fetched.get(known.lastNumber), known.lastRecord))
+      !(isSound && (isSeen || isSame(recordAt(known.last.number), known.last)))
     )
       return this.read(connection)
-    if (isSound && lastNumber !== undefined && lastRecord !== undefined)
-      this.#known = { entries, lastNumber, lastRecord }
+    if (isSound && records.length > 0)
+      this.#known = { entries, first, last: recordAt(numbers.at(-1)) }
     return entries
   }
 }
 
-function isSame(record: unknown, known: Uint8Array): boolean {
-  return record instanceof Uint8Array && equalBytes(record, known)
+function isSame(one: LogRecord | undefined, { number, bytes }: LogRecord): boolean {
+  return (
+    one?.number === number &&
+    one.bytes instanceof Uint8Array &&
+    bytes instanceof Uint8Array &&
+    equalBytes(one.bytes, bytes)
+  )
 }

@@ -1,22 +1,76 @@
 /**
- * The rows of pages that were read lately. A read brings a whole page, and neighbouring keys are
- * often read together.
+ * Pages that were read lately. A read brings a whole page, and neighbouring keys are often read
+ * together. And what a page of the app has read to draw early, its engine reads a moment later.
+ *
+ * The log is newer than any page. So a page here stays right until a checkpoint takes one of its
+ * keys out of the log, however the pages on the disk are split meanwhile.
  */
-import { cachedPagesMax } from '../../core/limits.ts'
+import { cachedPagesMax, earlyPagesMax } from '../../core/limits.ts'
 import type { PackedRow } from './packed-rows.ts'
 
+/** All small rows whose keys are from `from` to `last`, both included. */
+export interface Page {
+  readonly from: string
+  readonly last: string
+  readonly rows: readonly PackedRow[]
+}
+
 export class PageCache {
-  readonly #rows = new Map<string, Uint8Array | undefined>()
-  #pages = 0
+  #pages: Page[] = []
+  /** Counts the times that pages were outdated. */
+  #changes = 0
 
-  get(text: string): Uint8Array | undefined {
-    return this.#rows.get(text)
+  at(text: string): Page | undefined {
+    return this.#pages.find(({ from, last }) => from <= text && text <= last)
   }
 
-  add(page: readonly PackedRow[]): void {
-    const [first] = page
-    if (first === undefined || this.#rows.has(first[0])) return
-    if (this.#pages++ % cachedPagesMax === 0) this.#rows.clear()
-    for (const [text, row] of page) this.#rows.set(text, row)
+  /** Up to `count` pages from `text` on, with no gap between them. None begins at `end` or later. */
+  following(text: string, end: string | undefined, count: number): readonly Page[] {
+    const pages: Page[] = []
+    for (let next = text; pages.length < count && (end === undefined || next < end);) {
+      const page = this.at(next)
+      if (page === undefined) break
+      pages.push(page)
+      next = after(page.last)
+    }
+    return pages
   }
+
+  /**
+   * To be called before a read of the disk. The returned function takes each page that was the
+   * first from some key on, unless a checkpoint has come between.
+   */
+  filler(isEarly = false): (from: string, rows: readonly PackedRow[]) => void {
+    const changes = this.#changes
+    return (asked, rows) => {
+      const [first, last] = [rows[0]?.[0], rows.at(-1)?.[0]]
+      if (first === undefined || last === undefined || changes !== this.#changes) return
+      const known = this.#pages.find(page => page.last === last)
+      if (known !== undefined && known.from <= asked) return
+      this.release(known === undefined ? [] : [known])
+      if (this.#pages.length >= (isEarly ? earlyPagesMax : cachedPagesMax)) this.#pages.shift()
+      this.#pages.push({ from: asked < first ? asked : first, last, rows })
+    }
+  }
+
+  /** These pages will hardly be read again. */
+  release(pages: readonly Page[]): void {
+    if (pages.length > 0) this.#pages = this.#pages.filter(page => !pages.includes(page))
+  }
+
+  /** Rows with keys from `first` to `last` have moved from the log into pages. */
+  outdate(first: string, last: string): void {
+    this.#changes += 1
+    this.#pages = this.#pages.filter(page => page.last < first || last < page.from)
+  }
+
+  clear(): void {
+    this.#changes += 1
+    this.#pages = []
+  }
+}
+
+/** The first key after this one. */
+export function after(text: string): string {
+  return `${text}\0`
 }

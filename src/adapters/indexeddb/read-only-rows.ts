@@ -7,12 +7,13 @@ import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere } from './connection.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
-import { LogReader, type LogEntries } from './log-reader.ts'
+import { LogReader } from './log-reader.ts'
 import { reading, resultOf } from './requests.ts'
 import {
   readRows,
   readStretch,
   stretches,
+  type InMemory,
   type LoggedRows,
   type ReadStretch
 } from './stored-rows.ts'
@@ -27,17 +28,22 @@ export function readOnlyRows(
 ): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
   let log = Promise.resolve(NO_LOG)
   const using = async <Result>(
-    read: (connection: IDBDatabase, logged: LoggedRows) => Promise<Result>
+    read: (connection: IDBDatabase, inMemory: InMemory) => Promise<Result>
   ): Promise<Result | undefined> => {
     const database = await connectIfThere(location)
     if (database === undefined) return undefined
     const connection = unwrap(database)
     try {
       // One after the other, so that a page that begins with many reads loads the log once.
-      const followed = log.then(async known => replayed(await logReader.read(connection), known))
+      const followed = log.then(known => current(connection, logReader, known))
       log = followed.catch(() => NO_LOG)
       const { rows, last } = await followed
-      const result = await read(connection, rows)
+      const result = await read(connection, {
+        logged: rows,
+        cache: logReader.pages,
+        isEarly: true,
+        hasLargeRows: true
+      })
       const later = await reading(connection, 'log', transaction =>
         resultOf(transaction.objectStore('log').getKey(IDBKeyRange.lowerBound(last + 1)))
       )
@@ -55,13 +61,13 @@ export function readOnlyRows(
     return value
   }
   const next: ReadStretch = wanted =>
-    using((connection, logged) =>
-      readStretch(connection, logged, wanted, keys => readRows(connection, logged, keys))
+    using((connection, inMemory) =>
+      readStretch(connection, inMemory, wanted, keys => readRows(connection, inMemory, keys))
     )
   const scanPages: NonNullable<Storage['scanPages']> = range => stretches(range, next, checked)
   return {
     read: async keys => {
-      const rows = await using((connection, logged) => readRows(connection, logged, keys))
+      const rows = await using((connection, inMemory) => readRows(connection, inMemory, keys))
       return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
     scanPages,
@@ -71,22 +77,28 @@ export function readOnlyRows(
   }
 }
 
-/** The log as it was last read, with the number and the byte total of its last entry. */
+/** The log as it was last read, with the number of its last entry, and the numbers of all. */
 interface KnownLog {
   readonly rows: LoggedRows
   readonly last: number
-  readonly total: number
+  readonly numbers: string
 }
 
-const NO_LOG: KnownLog = { rows: new Map(), last: 0, total: 0 }
+const NO_LOG: KnownLog = { rows: new Map(), last: 0, numbers: '' }
 
-/** Collects the rows again, unless the last entry is still the same. */
-function replayed(log: LogEntries, known: KnownLog): KnownLog {
-  const [last = 0, { total = 0 } = {}] = [...log].at(-1) ?? []
-  if (last === known.last && total === known.total) return known
+/** Reads the log again only if an entry has come or gone. */
+async function current(
+  connection: IDBDatabase,
+  logReader: LogReader,
+  known: KnownLog
+): Promise<KnownLog> {
+  const keys = await reading(connection, 'log', of => resultOf(of.objectStore('log').getAllKeys()))
+  const numbers = keys.map(Number).join()
+  if (numbers === known.numbers) return known
+  const log = await logReader.read(connection)
   const rows = [...log.values()].flatMap(entry => {
     if (entry === undefined) throw new Error('An entry of the log is damaged.')
     return entry.rows
   })
-  return { rows: new Map(rows), last, total }
+  return { rows: new Map(rows), last: [...log.keys()].at(-1) ?? 0, numbers }
 }

@@ -6,7 +6,7 @@
  * says so until a write has followed.
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
-import type { LogReader } from './log-reader.ts'
+import type { LogReader, LogRecord } from './log-reader.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { completion, reading, resultOf } from './requests.ts'
 import { recordOf, textOf } from './stored-rows.ts'
@@ -26,8 +26,12 @@ export interface Recovered {
 
 type Place = readonly [store: string, key: IDBValidKey]
 
-/** Earlier openers must be fenced already. */
-export async function recover(connection: IDBDatabase, logReader: LogReader): Promise<Recovered> {
+/** Earlier openers must be fenced already. `sealed` is the last entry before that. */
+export async function recover(
+  connection: IDBDatabase,
+  logReader: LogReader,
+  sealed: LogRecord | undefined
+): Promise<Recovered> {
   const has = (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
     reading(
       connection,
@@ -35,12 +39,12 @@ export async function recover(connection: IDBDatabase, logReader: LogReader): Pr
       async of => (await resultOf(of.objectStore(store).getKey(key))) !== undefined
     )
   const [entries, hasReserve, wasLost, hasLargeRows] = await Promise.all([
-    logReader.read(connection),
+    logReader.read(connection, sealed),
     has('meta', 'reserve'),
     has('meta', 'lost'),
     has('large', IDBKeyRange.lowerBound(0))
   ])
-  const log = new WriteAheadLog()
+  const log = new WriteAheadLog(logReader.pages)
   const damaged: Place[] = []
   for (const [number, entry] of entries) {
     log.replay(number, entry ?? { rows: [] })
@@ -51,6 +55,8 @@ export async function recover(connection: IDBDatabase, logReader: LogReader): Pr
   if (logged !== undefined)
     return { log, total: logged, hasReserve, hasLargeRows, hasLostRows: false }
   const counted = await count(connection, log, damaged)
+  // A page that was read before its damage must go with the one on the disk.
+  log.cache.clear()
   const isSound = damaged.length === 0
   if (!isSound) await drop(connection, log, damaged, counted)
   return {

@@ -14,12 +14,22 @@ import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
 import type { ScanRange, StorageRow } from '../../ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { isUnreadable } from './indexeddb-error.ts'
-import type { PageCache } from './page-cache.ts'
+import { after, type Page, type PageCache } from './page-cache.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { reading, resultOf } from './requests.ts'
 
 /** The latest change of each key in the log, by its text. */
 export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined>
+
+/** What a reader has in memory. */
+export interface InMemory {
+  readonly logged: LoggedRows
+  readonly cache: PageCache
+  /** True before the engine runs. Scans then leave their pages in the cache for it. */
+  readonly isEarly: boolean
+  /** False if there is surely no large row. */
+  readonly hasLargeRows: boolean
+}
 
 /** A row as stored, still to be checked. */
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
@@ -54,30 +64,34 @@ const RECORDS = { first: 4, max: 128 }
 /** The stored rows of `keys`, all as they were at this call. They are copies. */
 export async function readRows(
   connection: IDBDatabase,
-  logged: LoggedRows,
-  keys: readonly Uint8Array[],
-  {
-    cache,
-    hasLargeRows = true
-  }: { readonly cache?: PageCache; readonly hasLargeRows?: boolean } = {}
+  { logged, cache, isEarly, hasLargeRows }: InMemory,
+  keys: readonly Uint8Array[]
 ): Promise<(Uint8Array | undefined)[]> {
   const texts = keys.map(keyText)
-  const known = texts.map(text => (logged.has(text) ? logged.get(text) : cache?.get(text))?.slice())
+  const pageRows = texts.map(text => (logged.has(text) ? [] : cache.at(text)?.rows))
+  const known = texts.map((text, at) => logged.get(text)?.slice() ?? rowIn(pageRows[at], text))
   if (!known.includes(undefined)) return known
+  const fill = cache.filler(isEarly)
   return reading(connection, ['pages', 'large'], transaction => {
     const [pages, large] = [transaction.objectStore('pages'), transaction.objectStore('large')]
-    const rowOf = async (text: string): Promise<Uint8Array | undefined> => {
+    const rowOf = async (text: string, isPageKnown: boolean): Promise<Uint8Array | undefined> => {
       const key = binaryKey(text)
       const [page, own] = await Promise.all([
-        logged.has(text) ? undefined : recordOf(pages, IDBKeyRange.lowerBound(key)),
+        isPageKnown ? undefined : recordOf(pages, IDBKeyRange.lowerBound(key)),
         hasLargeRows ? recordOf(large, key) : undefined
       ])
       const rows = rowsOfPage(page)
-      cache?.add(rows)
-      return rows.find(([other]) => other === text)?.[1]?.slice() ?? own
+      fill(text, rows)
+      return rowIn(rows, text) ?? own
     }
-    return Promise.all(texts.map(async (text, index) => known[index] ?? rowOf(text)))
+    return Promise.all(
+      texts.map(async (text, at) => known[at] ?? rowOf(text, pageRows[at] !== undefined))
+    )
   })
+}
+
+function rowIn(rows: readonly PackedRow[] | undefined, text: string): Uint8Array | undefined {
+  return rows?.find(([other]) => other === text)?.[1]?.slice()
 }
 
 /** The first record at `keys`, or {@link unreadableRow}. */
@@ -101,58 +115,41 @@ export async function recordOf(
  */
 export async function readStretch(
   connection: IDBDatabase,
-  logged: LoggedRows,
+  inMemory: InMemory,
   { range, records }: Wanted,
   read: (keys: readonly Uint8Array[]) => Promise<readonly (Uint8Array | undefined)[]>
 ): Promise<Stretch> {
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
-  const isInRange = isWithin(bounds)
+  const start = bounds.isBehind ? after(keyText(bounds.from)) : keyText(bounds.from)
+  const span = { start, end: bounds.end && keyText(bounds.end), isBackwards, records }
+  const isInRange = (text: string): boolean =>
+    text >= start && (span.end === undefined || text < span.end)
   const recent: PackedRow[] = []
-  logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
-  // An array sorts after every binary key.
-  const keys = IDBKeyRange.bound(bounds.from, bounds.end ?? [], bounds.isBehind, true)
-  const transaction = connection.transaction(['pages', 'large'])
-  const [pageStore, largeStore] = [
-    transaction.objectStore('pages'),
-    transaction.objectStore('large')
-  ]
-  const asked = [
-    isBackwards
-      ? walk(pageStore.openCursor(keys, 'prev'), records)
-      : resultOf<unknown[]>(pageStore.getAll(keys, records)),
-    isBackwards
-      ? walk(largeStore.openKeyCursor(keys, 'prev'), records)
-      : resultOf(largeStore.getAllKeys(keys, records)),
-    // The page after the range may begin within it.
-    recordOf(pageStore, IDBKeyRange.lowerBound(bounds.end ?? []))
-  ] as const
-  if (!isBackwards) transaction.commit()
-  const [packedPages, largeKeys, lastPage] = await Promise.all(asked)
-  const [pages, large] = [packedPages.map(rowsOfPage), largeKeys.map(textOf)]
+  inMemory.logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
+  const [pages, large] = await readRecords(connection, inMemory, span)
 
   const order = (a: string, b: string): number => (a < b === isBackwards ? 1 : -1)
   // Past the last record of a store that has more, rows may be missing.
-  let [horizon] = [pages[records - 1]?.at(-1)?.[0], large[records - 1]]
-    .filter(text => text !== undefined)
-    .sort(order)
+  let [horizon] = [pages.horizon, large[records - 1]].filter(text => text !== undefined).sort(order)
   const isNear = (text: string): boolean =>
     horizon === undefined || text === horizon || order(text, horizon) < 0
-  const small = new Map([...pages, rowsOfPage(lastPage)].flat().filter(([text]) => isInRange(text)))
+  const small = new Map(pages.rows.filter(([text]) => isInRange(text)))
   const nearRecent = recent.filter(([text]) => isNear(text)).sort(([a], [b]) => order(a, b))
   if (nearRecent.splice(scanPageRows).length > 0) horizon = nearRecent.at(-1)?.[0]
-  // The log stays in memory, so its rows are copied. The pages were read for this scan alone.
-  for (const [text, row] of nearRecent) small.set(text, row?.slice())
+  for (const [text, row] of nearRecent) small.set(text, row)
   const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined), ...large]
     .filter(isNear)
     .sort(order)
   if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
+  if (!inMemory.isEarly)
+    inMemory.cache.release(pages.cached.filter(({ last }) => isInRange(last) && isNear(last)))
   const largeRows = [
     ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
   ]
   const rows = texts.flatMap((text): StoredRow[] => {
-    const row = small.get(text) ?? largeRows.shift()
+    const row = small.get(text)?.slice() ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
   return {
@@ -164,9 +161,69 @@ export async function readStretch(
   }
 }
 
-function isWithin(bounds: NonNullable<ReturnType<typeof scanBounds>>): (text: string) => boolean {
-  const [from, end] = [keyText(bounds.from), bounds.end && keyText(bounds.end)]
-  return text => (bounds.isBehind ? text > from : text >= from) && (end === undefined || text < end)
+/** The keys of a stretch: from `start` on, and before `end`. */
+interface Span {
+  readonly start: string
+  readonly end: string | undefined
+  readonly isBackwards: boolean
+  readonly records: number
+}
+
+interface PagesOfSpan {
+  /** Some may be outside the span. */
+  readonly rows: readonly PackedRow[]
+  /** The last key of the last page, if the span has more pages. */
+  readonly horizon: string | undefined
+  /** The pages that the cache has given. */
+  readonly cached: readonly Page[]
+}
+
+/** The first pages of a span, and the first keys of its large rows. */
+async function readRecords(
+  connection: IDBDatabase,
+  { cache, isEarly }: InMemory,
+  { start, end, isBackwards, records }: Span
+): Promise<readonly [PagesOfSpan, large: readonly string[]]> {
+  const cached = isBackwards ? [] : cache.following(start, end, records)
+  // The page after the span may begin within it.
+  const cachedEdge = end === undefined || cached.length > 0 ? [] : cache.at(end)?.rows
+  const fill = cache.filler(isEarly)
+  // An array sorts after every binary key.
+  const endKey = end === undefined ? [] : binaryKey(end)
+  const keys = IDBKeyRange.bound(binaryKey(start), endKey, false, true)
+  const transaction = connection.transaction(['pages', 'large'])
+  const [pageStore, largeStore] = [
+    transaction.objectStore('pages'),
+    transaction.objectStore('large')
+  ]
+  const asked = [
+    isBackwards
+      ? walk(pageStore.openCursor(keys, 'prev'), records)
+      : cached.length > 0
+        ? []
+        : resultOf<unknown[]>(pageStore.getAll(keys, records)),
+    isBackwards
+      ? walk(largeStore.openKeyCursor(keys, 'prev'), records)
+      : resultOf(largeStore.getAllKeys(keys, records)),
+    cachedEdge === undefined ? recordOf(pageStore, IDBKeyRange.lowerBound(endKey)) : undefined
+  ] as const
+  if (!isBackwards) transaction.commit()
+  const [packedPages, largeKeys, packedEdge] = await Promise.all(asked)
+  const large = largeKeys.map(textOf)
+  const last = cached.at(-1)?.last
+  if (last !== undefined) {
+    const horizon = end === undefined || last < end ? last : undefined
+    return [{ rows: cached.flatMap(page => page.rows), horizon, cached }, large]
+  }
+  const [pages, edge] = [packedPages.map(rowsOfPage), rowsOfPage(packedEdge)]
+  if (end !== undefined) fill(end, edge)
+  for (const [at, rows] of isEarly ? pages.entries() : []) {
+    const before = pages[isBackwards ? at + 1 : at - 1]?.at(-1)?.[0]
+    const first = isBackwards ? (rows[0]?.[0] ?? start) : start
+    fill(before === undefined ? first : after(before), rows)
+  }
+  const horizon = pages[records - 1]?.at(-1)?.[0]
+  return [{ rows: [...pages, cachedEdge ?? edge].flat(), horizon, cached }, large]
 }
 
 /**

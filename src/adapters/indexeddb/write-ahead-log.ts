@@ -6,7 +6,8 @@
  * anywhere: the log still has every change, and is newer than the pages.
  */
 import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
-import { PageCache } from './page-cache.ts'
+import type { LogRecord } from './log-reader.ts'
+import type { PageCache } from './page-cache.ts'
 import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
 import { pack, packedBytes, split } from './row-packing.ts'
 import { reading, resultOf } from './requests.ts'
@@ -51,12 +52,15 @@ interface Checkpoint {
 export class WriteAheadLog {
   /** The changes that may not be in the pages yet. */
   readonly rows: Map<string, Uint8Array | undefined> = new Map()
-  /** Replaced whenever pages have changed. A read that is under way then fills the old one. */
-  cache: PageCache = new PageCache()
+  readonly cache: PageCache
   #last = 0
   /** Logged since the last checkpoint began. */
   #since = { entries: 0, bytes: 0 }
   #checkpoint: Checkpoint | undefined
+
+  constructor(cache: PageCache) {
+    this.cache = cache
+  }
 
   /** Takes an entry that is on the disk. */
   replay(number: number, { rows }: Pick<Packed, 'rows'>): void {
@@ -133,8 +137,8 @@ export class WriteAheadLog {
     await write(['pages'], transaction => {
       for (const apply of rewrites) apply(transaction.objectStore('pages'))
     })
-    this.cache = new PageCache()
     const moved = changes.flat()
+    this.cache.outdate((moved[0] as PackedRow)[0], (moved.at(-1) as PackedRow)[0])
     for (const text of texts.splice(-moved.length)) this.rows.delete(text)
     return moved.reduce((sum, row) => sum + packedBytes(row), 0)
   }
@@ -158,10 +162,15 @@ export class WriteAheadLog {
   }
 }
 
-/** Takes the number of the next entry, so that the last opener cannot add it any more. */
-export async function seal(log: IDBObjectStore): Promise<void> {
+/**
+ * Takes the number of the next entry, so that the last opener cannot add it any more. Returns the
+ * entry that was the last.
+ */
+export async function seal(log: IDBObjectStore): Promise<LogRecord> {
   const last = await resultOf(log.openCursor(null, 'prev'))
-  log.add(pack({ rows: [], total: unpack(last?.value)?.total ?? 0 }), Number(last?.key ?? 0) + 1)
+  const found: LogRecord = { number: Number(last?.key ?? 0), bytes: last?.value }
+  log.add(pack({ rows: [], total: unpack(found.bytes)?.total ?? 0 }), found.number + 1)
+  return found
 }
 
 /** Both are sorted, and so is the result. */

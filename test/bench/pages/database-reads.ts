@@ -18,7 +18,7 @@ export async function timesRead(tab: BareTab): Promise<number> {
 function counting(names: readonly string[]): void {
   const count = { bytes: 0 }
   Reflect.set(globalThis, 'databaseReads', count)
-  for (const method of ['get', 'getAll'] as const) {
+  for (const method of ['get', 'getAll', 'openCursor'] as const) {
     const plain = Reflect.get(IDBObjectStore.prototype, method) as (
       ...input: unknown[]
     ) => IDBRequest
@@ -29,7 +29,9 @@ function counting(names: readonly string[]): void {
         const request = plain.apply(this, input)
         if (names.includes(this.name))
           request.addEventListener('success', () => {
-            for (const record of [request.result].flat() as (Uint8Array | undefined)[])
+            const found: unknown =
+              request.result instanceof IDBCursorWithValue ? request.result.value : request.result
+            for (const record of [found].flat() as (Uint8Array | undefined)[])
               count.bytes += record?.byteLength ?? 0
           })
         return request
