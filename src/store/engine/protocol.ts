@@ -135,13 +135,16 @@ export class Protocol {
     return countedOwners(this.#peer, key)
   }
 
-  /** True if these peers are only this browser, whose replica alone proves nothing. */
+  /**
+   * True if these peers are only this browser, whose replica alone proves nothing. While it still
+   * lacks the key's copies, one other browser does not make up for a silent server either.
+   */
   isUnproven(key: Uint8Array, peers: readonly string[]): boolean {
-    return (
-      peers.length === 1 &&
-      peers[0] === this.peerId &&
-      mayMissWrites(this.#peer, partitionOfKey(this.#peer.ring(), key))
-    )
+    if (peers.length > 2 || !peers.includes(this.peerId)) return false
+    if (!mayMissWrites(this.#peer, this.partitionOf(key))) return false
+    const servers = this.owners(key).filter(owner => this.#peer.isDurable(owner))
+    const hasNoServer = servers.length > 0 && !servers.some(server => peers.includes(server))
+    return peers.length === 1 || (hasNoServer && !this.holds(key))
   }
 
   /** The servers that can be asked to keep the order of puts of this key, the nearest first. */

@@ -94,3 +94,25 @@ test('a reader that follows a browser asks the server as soon as that is back', 
   await cluster.run(200)
   expect(chat.snapshot().entries.map(({ id }) => id)).toEqual(['1', '2'])
 })
+
+test('a browser that joins does not make a quorum with one stale browser', async () => {
+  const cluster = await clusterOf(1)
+  const ben = await addTab(cluster, 1)
+  await cluster.ask(ada, peer => chatOf(peer).put('1', 'hello'))
+  // Ben misses a write, and Cyd gets no copies yet.
+  cluster.withholds = ({ message }) => ['replicate', 'handoff', 'compare'].includes(message.type)
+  await cluster.ask(ada, peer => chatOf(peer).put('2', 'are you there?', { w: 1 }))
+  const cyd = cluster.add({ durable: false, weight: 1 })
+  await cluster.run(500)
+  expect(cluster.owners('chat/2', cyd)).toContain(cyd)
+  const read = async (): Promise<string> => {
+    const { from, isWhole, entries } = await cluster.ask(cyd, peer => chatOf(peer).entries())
+    return `${from}, ${isWhole ? 'whole' : 'a part'}: ${entries.map(({ id }) => id).join()}`
+  }
+  const { withholds } = cluster
+  cluster.withholds = (effect, from) =>
+    withholds(effect, from) || (from === ada && effect.message.type === 'fetched-range')
+  expect(await read()).toBe('kept, a part: 1')
+  cluster.withholds = withholds
+  expect(await read()).toBe('owners, whole: 1,2')
+})

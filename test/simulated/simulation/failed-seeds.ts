@@ -1046,5 +1046,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a check expected a new page to show the open put of the page that was still stopping'
+  },
+  {
+    seed: 8400398,
+    operations: 300,
+    tabs: true,
+    found: 'a browser that joined made a quorum with one stale browser, and called a list whole'
   }
 ]
