@@ -59,7 +59,8 @@ export class SyncStatus {
     if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
     // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
     // gives up the device's copy too.
-    if (how === 'discard') for (const write of writes) this.#withdrawConfirmed(write)
+    if (how === 'discard')
+      for (const edit of writes.flatMap(write => this.#allEditsIn(write))) edit.wasWithdrawn = true
     // A new ticket sends refused writes again, and may reach the leading tab before the discard.
     const mayBeOvertaken =
       this.#tab.inBrowser?.isLeading === false &&
@@ -153,16 +154,21 @@ export class SyncStatus {
     return this.#device.unconfirmed().filter(edit => marks.includes(edit.mark) && isOnlyHere(edit))
   }
 
+  /** The edits of this device that a refused write has, confirmed or not. */
+  #allEditsIn({ values }: RefusedWrite): readonly Edit[] {
+    const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
+    return this.#scene.edits.by(this.#device.name).filter(({ mark }) => marks.includes(mark))
+  }
+
   /**
    * A failing disk, or a leading tab that was being replaced, may not have stored an
    * acknowledgement. The write is then sent again, and that attempt may be refused. Its edits may
    * leave the device's screens with it. The owners must still have those that they have confirmed.
    */
-  #withdrawConfirmed({ values }: RefusedWrite): void {
-    const marks = values.flatMap(value => (value === undefined ? [] : marksIn(value)))
+  #withdrawConfirmed(write: RefusedWrite): void {
     const [scene, device] = [this.#scene, this.#device]
-    for (const edit of scene.edits.by(device.name)) {
-      if (!marks.includes(edit.mark) || edit.wasWithdrawn) continue
+    for (const edit of this.#allEditsIn(write)) {
+      if (edit.wasWithdrawn) continue
       if (scene.hadFailingDisk(device.name)) edit.wasWithdrawn = true
       else if (device.sharing?.didDeposedLeaderTell(edit.confirmedAtMs) === true) {
         edit.wasWithdrawn = true

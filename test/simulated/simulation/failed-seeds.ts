@@ -1052,5 +1052,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     tabs: true,
     found: 'a browser that joined made a quorum with one stale browser, and called a list whole'
+  },
+  {
+    seed: 8400773,
+    operations: 300,
+    devices: true,
+    found: 'a check wanted a lost write back although its user had discarded the spare copy'
   }
 ]
