@@ -3,7 +3,6 @@
  * quorum makes up for what it lacks.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import type { Io } from '../machine/io.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -13,16 +12,11 @@ export interface StandingParts {
   readonly io: Io
   readonly routing: Routing
   readonly gaps: Pick<Gaps, 'isOwner' | 'isIn'>
-  readonly view: MembershipView
 }
 
-/**
- * False where an absent item may only be missing here. A joining peer that has met nobody takes
- * itself for the whole cluster.
- */
-export function holdsList({ routing, gaps, view }: StandingParts, partition: number): boolean {
-  const hasMetNobody = routing.isJoining(routing.self) && view.size <= 1
-  return !hasMetNobody && !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
+/** False where an absent item may only be missing here. */
+export function holdsList({ routing, gaps }: StandingParts, partition: number): boolean {
+  return !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
 }
 
 export function servesFeed(parts: StandingParts, partition: number): boolean {

@@ -28,7 +28,7 @@ const askSoonMs = 30
 
 export interface GapsParts {
   readonly routing: Routing
-  readonly membership: Pick<Membership, 'knowsMembers'>
+  readonly membership: Pick<Membership, 'knowsMembers' | 'view'>
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'isAwaited'>
   readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone' | 'ringOf'>
   readonly index: Pick<KeyIndex, 'isSurelyEmpty'>
@@ -60,11 +60,12 @@ export class Gaps extends Machine<GapsParts> {
   #changedAtMs = Number.NEGATIVE_INFINITY
 
   /**
-   * True for an owner in either ring. Not for a joining peer that knows of others but has compared
-   * no view: its ring may be wrong.
+   * True for an owner in either ring. Not for a joining peer that has compared no view: its ring
+   * may be wrong. One that has met nobody even takes itself for the whole cluster.
    */
   isOwner(partition: number): boolean {
-    const { routing, neighbourhood, detector } = this.parts
+    const { routing, neighbourhood, detector, membership } = this.parts
+    if (routing.isJoining(routing.self) && membership.view.size <= 1) return false
     if (this.#isNew && (!neighbourhood.isAlone || detector.connectedPeers().length > 0))
       return false
     return ownersInBoth(routing.rings(), partition).includes(routing.self)

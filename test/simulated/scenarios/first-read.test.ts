@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { ada, clusterOf } from '../../setup/cast.ts'
+import { ada, ben, clusterOf } from '../../setup/cast.ts'
+import { guardedCluster, own } from './authority.ts'
 
 test('a newcomer answers its first read though no peer has handed off its copies to it', async () => {
   const cluster = await clusterOf(3)
@@ -83,3 +84,22 @@ test.each([0, 1])(
       )
   }
 )
+
+test('a server with a new disk tells no client that a key is absent, before it has met the others', async () => {
+  const cluster = await guardedCluster(2)
+  const client = await cluster.client(() => own('k'))
+  await cluster.ask(ada, peer => peer.put(['k', 'ann'], null, 'milk'))
+  cluster.crash(ben)
+  cluster.crash(ada)
+  cluster.peer(ada).storage.unplug(false)
+  cluster.peer(ada).storage.plugIn()
+  cluster.start(ada)
+  await cluster.runUntil(() => cluster.peer(client).ringPeer?.isReachable(ada) === true)
+  const reads = await cluster.ask(client, peer =>
+    Promise.allSettled([peer.get(['k', 'ann'], { r: 1 }), peer.range('k', { r: 1 })])
+  )
+  expect(reads).toMatchObject([
+    { reason: { code: 'ERR_NOT_KNOWN_YET' } },
+    { reason: { code: 'ERR_NOT_KNOWN_YET' } }
+  ])
+})
