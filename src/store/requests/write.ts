@@ -192,6 +192,11 @@ export class Writes {
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
+    // A value that is overdue in a kept copy comes back if another user has renewed it.
+    const mayBeRenewed =
+      request.force &&
+      from !== 'owners' &&
+      record.siblings.some(each => each.expiresAtMs !== undefined)
     const { members } = this.#run.protocol
     const requestId = request.requestId && deleteRequest(record, request.requestId, members)
     // The view may have its record from a feed, which leaves out the superseded writes.
@@ -200,7 +205,7 @@ export class Writes {
       [record, confirmed].some(
         each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
       )
-    const existed = isRetry || found.values.length > 0 || mayStillExist
+    const existed = isRetry || found.values.length > 0 || mayStillExist || mayBeRenewed
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) {
       this.#outbox.taken.succeeded(request.call, key)

@@ -1,5 +1,7 @@
 /** An edit that is made to the screen is merged with what others wrote before it was stored. */
 import { expect, test } from 'vitest'
+import { ada, cutOff } from '../../setup/cast.ts'
+import { guardedCluster, own } from './authority.ts'
 import { adding, cartsOf, twoTabs } from './two-tabs.ts'
 
 async function scene() {
@@ -32,4 +34,22 @@ test('an edit that names an expiry shortens the value that it has seen', async (
   cluster.time.watch(carts.update('ours', adding('jam'), { expiresAt: nowMs + 10_000 }))
   expect(await cartAfter(9000)).toEqual(['jam', 'milk', 'tea'])
   expect(await cartAfter(11_000)).toBeUndefined()
+})
+
+test('an offline delete of an overdue edit counts, although another user has renewed the value', async () => {
+  const cluster = await guardedCluster(1)
+  const device = await cluster.client(() => own('carts'))
+  const expiresAt = cluster.peer(ada).clock.wallMs() + 60_000
+  await cluster.ask(device, peer => cartsOf(peer).update('ours', adding('milk'), { expiresAt }))
+  await cutOff(cluster, device)
+  await cluster.ask(ada, peer =>
+    cartsOf(peer).update('ours', adding('jam'), { expiresAt: Infinity })
+  )
+  await cluster.ask(device, peer => cartsOf(peer).update('ours', adding('tea')))
+  await cluster.run(31_000)
+  await cluster.ask(device, peer => cartsOf(peer).delete('ours'))
+  cluster.heal()
+  await cluster.run(30_000)
+  const { value } = await cluster.ask(ada, peer => cartsOf(peer).get('ours'))
+  expect(value?.toSorted()).toEqual(['jam', 'milk'])
 })
