@@ -4,6 +4,7 @@
  */
 import type { StoreError } from '../../core/errors.ts'
 import { leaderWaitMs } from '../../store/tabs/open-calls.ts'
+import { tickMs } from '../../store/tabs/route.ts'
 import type { AppTab, Page } from './app-tab.ts'
 import type { Value } from './app.ts'
 import type { Device } from './device.ts'
@@ -40,9 +41,11 @@ export class EditChecks {
   called(device: Device, tab: AppTab, page: Page, edit: Edit): void {
     const scene = this.#scene
     const screens = tab.screensOf(edit)
+    // A tick after the leading tab wakes, the others make it dial again. Edits wait for that.
     const isOffline =
       device.outage === 'offline' &&
-      scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs
+      scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs &&
+      !device.haveTabsChangedSince(scene.nowMs - tickMs)
     const isReady = screens.some(({ isCurrent }) => isCurrent) || (isOffline && screens.length > 0)
     // An edit takes its turn behind the earlier ones of its entry.
     const isBehind = scene.edits

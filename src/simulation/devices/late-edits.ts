@@ -65,7 +65,9 @@ export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boo
  * then takes it for a part of a new value, which another new value may seem to renew.
  */
 export function wasStoredOverdue(scene: Scene, edit: Edit): boolean {
-  const { device, madeAtMs, expiresAtMs, storedAtMs } = edit
+  const { device, kind: call, calledAtMs, expiresAtMs, storedAtMs } = edit
+  // A put is on the screen from its call on. Its `madeAtMs` is only the latest possible time.
+  const madeAtMs = call === 'update' ? edit.madeAtMs : calledAtMs
   const isTabFault = ({ kind, what }: FiredFault): boolean =>
     kind.startsWith('tab-') && what.includes(device)
   return (

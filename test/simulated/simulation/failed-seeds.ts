@@ -1058,5 +1058,31 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     operations: 300,
     devices: true,
     found: 'a check wanted a lost write back although its user had discarded the spare copy'
+  },
+  {
+    seed: 8500673,
+    operations: 300,
+    tabs: true,
+    found: 'a check forgot that the tabs make a woken leader dial again'
+  },
+  {
+    seed: 8500674,
+    operations: 300,
+    tabs: true,
+    found: 'excused: a put whose tab hung until it was overdue'
+  },
+  {
+    seed: 8500262,
+    operations: 300,
+    devices: true,
+    found:
+      'a server with a new disk told a client that a key was absent, before it had met the others'
+  },
+  {
+    seed: 8500716,
+    operations: 300,
+    devices: true,
+    found:
+      'an offline delete was dropped when its entry became overdue, and another user had renewed it'
   }
 ]
