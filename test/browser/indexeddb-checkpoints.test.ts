@@ -63,6 +63,11 @@ async function keysOf(
   return keys
 }
 
+test('a scan between a key and the first one after it is empty', async () => {
+  await storage.write([put('a', 'milk'), put('a\0', 'eggs')])
+  expect(await keysOf(storage, { ...ALL, after: bytesOf('a'), before: bytesOf('a\0') })).toEqual([])
+})
+
 test('random writes of small and large rows agree with a plain map, while transactions fail', async () => {
   const random = prng('checkpoints')
   const model = new Map<string, string>()

@@ -26,15 +26,8 @@ import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
 import { abort, completion, resultOf, unwatched } from './requests.ts'
-import {
-  binaryKey,
-  DamagedPage,
-  readRows,
-  readStretch,
-  type InMemory,
-  type Stretch,
-  type Wanted
-} from './stored-rows.ts'
+import { binaryKey, DamagedPage, readRows, type InMemory } from './stored-rows.ts'
+import { readStretch, type Stretch, type Wanted } from './stretches.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */

@@ -27,8 +27,8 @@ export class PageCache {
   /** Up to `count` pages from `text` on, with no gap between them. None begins at `end` or later. */
   following(text: string, end: string | undefined, count: number): readonly Page[] {
     const pages: Page[] = []
-    for (let next = text; pages.length < count && (end === undefined || next < end);) {
-      const page = this.at(next)
+    for (let next = text; pages.length < count;) {
+      const page = end === undefined || next < end ? this.at(next) : undefined
       if (page === undefined) break
       pages.push(page)
       next = after(page.last)

@@ -6,7 +6,7 @@
  * It takes several transactions, so nothing may be committed meanwhile.
  */
 import { keyBytes, keyText } from '../rows/key-text.ts'
-import type { Stretch, Wanted } from './stored-rows.ts'
+import type { Stretch, Wanted } from './stretches.ts'
 
 /** Fewer keys are read one by one. */
 const neighboursMin = 32

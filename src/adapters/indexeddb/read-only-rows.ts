@@ -9,14 +9,8 @@ import { connectIfThere } from './connection.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 import { LogReader } from './log-reader.ts'
 import { reading, resultOf } from './requests.ts'
-import {
-  readRows,
-  readStretch,
-  stretches,
-  type InMemory,
-  type LoggedRows,
-  type ReadStretch
-} from './stored-rows.ts'
+import { readRows, type InMemory, type LoggedRows } from './stored-rows.ts'
+import { readStretch, stretches, type ReadStretch } from './stretches.ts'
 
 /**
  * A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that

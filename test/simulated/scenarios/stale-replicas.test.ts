@@ -97,9 +97,9 @@ test('a reader that follows a browser asks the server as soon as that is back', 
 
 test('a browser that joins does not make a quorum with one stale browser', async () => {
   const cluster = await clusterOf(1)
-  const ben = await addTab(cluster, 1)
+  await addTab(cluster, 1)
   await cluster.ask(ada, peer => chatOf(peer).put('1', 'hello'))
-  // Ben misses a write, and Cyd gets no copies yet.
+  // That browser misses a write, and Cyd gets no copies yet.
   cluster.withholds = ({ message }) => ['replicate', 'handoff', 'compare'].includes(message.type)
   await cluster.ask(ada, peer => chatOf(peer).put('2', 'are you there?', { w: 1 }))
   const cyd = cluster.add({ durable: false, weight: 1 })

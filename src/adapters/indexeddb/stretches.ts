@@ -1,0 +1,210 @@
+/** Scans the rows of a database (`stored-rows.ts`), a stretch at a time. */
+import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
+import type { ScanRange, StorageRow } from '../../ports/storage.ts'
+import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
+import type { PackedRow } from './packed-rows.ts'
+import { after, type Page } from './page-cache.ts'
+import { resultOf } from './requests.ts'
+import { binaryKey, recordOf, rowsOfPage, textOf, type InMemory } from './stored-rows.ts'
+
+/** A row as stored, still to be checked. */
+export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
+
+/** Some rows of a scan. */
+export interface Stretch {
+  readonly rows: readonly StoredRow[]
+  /** What is left of the scan, if anything. */
+  readonly rest: ScanRange | undefined
+}
+
+export interface Wanted {
+  readonly range: ScanRange
+  readonly records: number
+}
+
+/** `undefined` where there is no database. */
+export type ReadStretch = (wanted: Wanted) => Promise<Stretch | undefined>
+
+/** Records that a scan asks each store for at a time. */
+const RECORDS = { first: 4, max: 128 }
+
+/**
+ * The first rows of a scan, out of at most so many `records` of each store. They are copies.
+ * Ignores the scan's limit. Large rows are left to `read`, once it is known which of them are
+ * needed.
+ */
+export async function readStretch(
+  connection: IDBDatabase,
+  inMemory: InMemory,
+  { range, records }: Wanted,
+  read: (keys: readonly Uint8Array[]) => Promise<readonly (Uint8Array | undefined)[]>
+): Promise<Stretch> {
+  const bounds = scanBounds(range)
+  if (bounds === undefined) return { rows: [], rest: undefined }
+  const { isBackwards = false } = range
+  const start = bounds.isBehind ? after(keyText(bounds.from)) : keyText(bounds.from)
+  // No key lies between a key and the first one after it.
+  if (bounds.end !== undefined && start >= keyText(bounds.end)) return { rows: [], rest: undefined }
+  const span = { start, end: bounds.end && keyText(bounds.end), isBackwards, records }
+  const isInRange = (text: string): boolean =>
+    text >= start && (span.end === undefined || text < span.end)
+  const recent: PackedRow[] = []
+  inMemory.logged.forEach((row, text) => isInRange(text) && recent.push([text, row]))
+  const transaction = connection.transaction(['pages', 'large'])
+  const asked = [
+    pagesIn(transaction.objectStore('pages'), inMemory, span),
+    largeKeysIn(transaction.objectStore('large'), span)
+  ] as const
+  if (!isBackwards) transaction.commit()
+  const [pages, large] = await Promise.all(asked)
+
+  const order = (a: string, b: string): number => (a < b === isBackwards ? 1 : -1)
+  // Past the last record of a store that has more, rows may be missing.
+  let [horizon] = [pages.horizon, large[records - 1]].filter(text => text !== undefined).sort(order)
+  const isNear = (text: string): boolean =>
+    horizon === undefined || text === horizon || order(text, horizon) < 0
+  const small = new Map(pages.rows.filter(([text]) => isInRange(text)))
+  const nearRecent = recent.filter(([text]) => isNear(text)).sort(([a], [b]) => order(a, b))
+  if (nearRecent.splice(scanPageRows).length > 0) horizon = nearRecent.at(-1)?.[0]
+  for (const [text, row] of nearRecent) small.set(text, row)
+  const texts = [...[...small.keys()].filter(text => small.get(text) !== undefined), ...large]
+    .filter(isNear)
+    .sort(order)
+  if (texts.splice(scanPageRows).length > 0) horizon = texts.at(-1)
+  if (!inMemory.isEarly)
+    inMemory.cache.release(pages.cached.filter(({ last }) => isInRange(last) && isNear(last)))
+  const largeRows = [
+    ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
+  ]
+  const rows = texts.flatMap((text): StoredRow[] => {
+    const row = small.get(text)?.slice() ?? largeRows.shift()
+    return row === undefined ? [] : [[keyBytes(text), row]]
+  })
+  return {
+    rows,
+    rest:
+      horizon === undefined
+        ? undefined
+        : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) }
+  }
+}
+
+/** The keys of a stretch: from `start` on, and before `end`. */
+interface Span {
+  readonly start: string
+  readonly end: string | undefined
+  readonly isBackwards: boolean
+  readonly records: number
+}
+
+interface PagesOfSpan {
+  /** Some may be outside the span. */
+  readonly rows: readonly PackedRow[]
+  /** The last key of the last page, if the span has more pages. */
+  readonly horizon: string | undefined
+  /** The pages that the cache has given. */
+  readonly cached: readonly Page[]
+}
+
+/** The first pages of a span. Forwards, all requests are made before this returns. */
+async function pagesIn(
+  store: IDBObjectStore,
+  { cache, isEarly }: InMemory,
+  span: Span
+): Promise<PagesOfSpan> {
+  const { start, end, isBackwards, records } = span
+  const cached = isBackwards ? [] : cache.following(start, end, records)
+  const last = cached.at(-1)?.last
+  if (last !== undefined) {
+    const horizon = end === undefined || last < end ? last : undefined
+    return { rows: cached.flatMap(page => page.rows), horizon, cached }
+  }
+  const fill = cache.filler(isEarly)
+  // The page after the span may begin within it.
+  const pageAt = async (text: string): Promise<readonly PackedRow[]> =>
+    cache.at(text)?.rows ??
+    rowsOfPage(await recordOf(store, IDBKeyRange.lowerBound(binaryKey(text))))
+  const [packed, edge] = await Promise.all([
+    isBackwards
+      ? walk(store.openCursor(keysOf(span), 'prev'), records)
+      : resultOf<unknown[]>(store.getAll(keysOf(span), records)),
+    end === undefined ? [] : pageAt(end)
+  ])
+  if (end !== undefined) fill(end, edge)
+  const pages = packed.map(rowsOfPage)
+  if (isEarly) for (const [from, rows] of withBeginnings(pages, span)) fill(from, rows)
+  return { rows: [...pages, edge].flat(), horizon: pages[records - 1]?.at(-1)?.[0], cached }
+}
+
+/** Each of the first pages of a span, with the lowest key that it is known to stand for. */
+function withBeginnings(
+  pages: readonly (readonly PackedRow[])[],
+  { start, isBackwards }: Span
+): readonly (readonly [from: string, rows: readonly PackedRow[]])[] {
+  const ascending = isBackwards ? pages.toReversed() : pages
+  const first = (isBackwards ? ascending[0]?.[0]?.[0] : undefined) ?? start
+  return ascending.map((rows, at) => {
+    const before = ascending[at - 1]?.at(-1)?.[0]
+    return [before === undefined ? first : after(before), rows]
+  })
+}
+
+/** The first keys of a span's large rows. */
+async function largeKeysIn(store: IDBObjectStore, span: Span): Promise<readonly string[]> {
+  const keys = span.isBackwards
+    ? await walk(store.openKeyCursor(keysOf(span), 'prev'), span.records)
+    : await resultOf(store.getAllKeys(keysOf(span), span.records))
+  return keys.map(textOf)
+}
+
+function keysOf({ start, end }: Span): IDBKeyRange {
+  // An array sorts after every binary key.
+  return IDBKeyRange.bound(binaryKey(start), end === undefined ? [] : binaryKey(end), false, true)
+}
+
+/**
+ * All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. `checked`
+ * gives the value of a row, and throws for a damaged one. The rows before that one come first.
+ */
+export async function* stretches(
+  range: ScanRange,
+  read: ReadStretch,
+  checked: (key: Uint8Array, row: Uint8Array) => Uint8Array
+): AsyncGenerator<readonly StorageRow[], void, undefined> {
+  let left = range.limit ?? Number.POSITIVE_INFINITY
+  let records = RECORDS.first
+  for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
+    const stretch: Stretch | undefined = await read({ range: rest, records })
+    const rows = stretch?.rows.slice(0, left) ?? []
+    const bytes = rows.reduce((sum, [, row]) => sum + row.length, 0)
+    const growth = Math.min(4, scanPageRows / rows.length, scanPageBytes / 4 / bytes)
+    records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
+    left -= rows.length
+    rest = stretch?.rest
+    const intact: StorageRow[] = []
+    try {
+      for (const [key, row] of rows) intact.push({ key, value: checked(key, row) })
+    } catch (error) {
+      yield intact
+      throw error
+    }
+    yield intact
+  }
+}
+
+/**
+ * The first values of a cursor, or its keys if it has no values. Browsers read many records at once
+ * in one direction only.
+ */
+async function walk<Cursor extends IDBCursor>(
+  request: IDBRequest<Cursor | null>,
+  count: number
+): Promise<readonly unknown[]> {
+  const found: unknown[] = []
+  for (let cursor = await resultOf(request); cursor !== null; cursor = await resultOf(request)) {
+    if (found.push(cursor instanceof IDBCursorWithValue ? cursor.value : cursor.key) === count)
+      break
+    cursor.continue()
+  }
+  return found
+}
