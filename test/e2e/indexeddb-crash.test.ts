@@ -182,6 +182,9 @@ test("a torn record at the end of the browser's log loses nothing more at the se
   await kill(writing)
   const torn = await tearLog(profile)
   const first = await start(profile)
+  // The deletion of a database nearly always begins a new log too. That would hide a precaution
+  // which writes too little, in all but one run of fifty.
+  await first.page.evaluate(`indexedDB.deleteDatabase = () => { throw new Error('not today') }; 0`)
   const { numbers } = await first.page.evaluate(async () => crashPage.writtenNumbers())
   // Only what the torn record itself held may be gone.
   const kept = new Set([...acknowledged].filter(number => numbers.includes(number)))

@@ -8,18 +8,15 @@
  * every database of the origin. (`Reusing old log` and then `Corruption: checksum mismatch` in
  * Chromium's own logs; reproduced in indexeddb-crash.test.ts.)
  *
- * LevelDB begins a new log once the old one has 4 MiB. So after an unclean shutdown that much is
- * written, to a database of its own that is then deleted. It takes some 50 ms in the background,
- * and nobody waits for it.
+ * LevelDB begins a new log at the first write after the old one has 4 MiB. So after an unclean
+ * shutdown more than that is written, to a database of its own that is then deleted. Nobody waits
+ * for it. A deletion alone mostly begins a new log too, but on a busy machine not always.
  */
 import { deleteDB, openDB } from 'idb'
 
 const NAME = 'dynamesh-new-log'
-/**
- * Together they make more than 4 MiB of log, as each put goes into it twice; values are random
- * because others are compressed.
- */
-const ROWS = 50
+const ROWS = 100
+/** A value of more than 64 KiB would get a file of its own, and not go into the log. */
 const ROW_BYTES = 50_000
 
 /** Does nothing outside Chromium. */
@@ -30,9 +27,9 @@ export async function beginNewLog(): Promise<void> {
   })
   try {
     const { store, done } = database.transaction('rows', 'readwrite', { durability: 'relaxed' })
-    const puts = Array.from({ length: ROWS }, (_, row) =>
-      store.put(crypto.getRandomValues(new Uint8Array(ROW_BYTES)), row)
-    )
+    // Random, because the browser compresses each value.
+    const value = crypto.getRandomValues(new Uint8Array(ROW_BYTES))
+    const puts = Array.from({ length: ROWS }, (_, row) => store.put(value, row))
     await Promise.all([...puts, done])
   } finally {
     database.close()
