@@ -6,8 +6,12 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { listNameOf } from '../../core/ring/two-part-key.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-/** A list that does not fit within these bytes, or is shown later than this, is read again. */
-const bytesMax = 16 * 1024 * 1024
+/**
+ * A list that does not fit within these bytes is read again. A list that the app watches already
+ * gets more room than one that it may never show.
+ */
+const bytesMax = { watched: 128 * 1024 * 1024, other: 16 * 1024 * 1024 }
+/** A list that is shown later than this, after the index is complete, is read again too. */
 const keptMs = 5000
 
 export interface ScannedRow {
@@ -17,19 +21,26 @@ export interface ScannedRow {
 }
 
 export class FirstScan {
+  readonly #isWatched: (list: string) => boolean
   /** By the name of their list, in order. `undefined` for a list that the disk has to give. */
   #lists: Map<string, ScannedRow[] | undefined> | undefined = new Map()
   #bytes = 0
   #isWhole = false
   #cancel: (() => void) | undefined
 
+  constructor(isWatched: (list: string) => boolean) {
+    this.#isWatched = isWatched
+  }
+
   add(row: ScannedRow): void {
     const list = listNameOf(row.name)
     if (list === undefined || this.#lists === undefined) return
     if (!this.#lists.has(list)) this.#lists.set(list, [])
+    const rows = this.#lists.get(list)
+    if (rows === undefined) return
     this.#bytes += row.key.length + row.value.length
-    if (this.#bytes > bytesMax) this.#lists.set(list, undefined)
-    this.#lists.get(list)?.push(row)
+    if (this.#bytes <= bytesMax[this.#isWatched(list) ? 'watched' : 'other']) rows.push(row)
+    else this.#lists.set(list, undefined)
   }
 
   /** The copy with this name has changed, or is damaged. */
@@ -38,7 +49,7 @@ export class FirstScan {
     if (list !== undefined) this.#lists?.set(list, undefined)
   }
 
-  /** The scan has reached its end. */
+  /** The scan has reached its end, and the index has its rows. */
   ended(clock: Clock): void {
     this.#isWhole = true
     if (this.#bytes === 0) this.release()

@@ -67,7 +67,7 @@ export class KeptCopies {
   onLoss: (() => void) | undefined
   /** Is called when a list that was kept whole is evicted, and once for one that is watched. */
   onListDropped: ((list: Uint8Array) => void) | undefined
-  readonly firstScan = new FirstScan()
+  readonly firstScan = new FirstScan(list => this.#index.needs.watchedLists.has(list))
   readonly #storage: Storage
   readonly #clock: Clock
   readonly #bound: number | Promise<number>
@@ -459,7 +459,6 @@ export class KeptCopies {
       await slice.pauseIfOver()
     }
     for (const key of damaged) this.firstScan.outdate(toMapKey(key))
-    this.firstScan.ended(this.#clock)
     const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
     for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
       this.#writes.writeClaim({ type: 'delete', key })
@@ -485,6 +484,7 @@ export class KeptCopies {
     for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
     for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
     this.#isLoaded = true
+    this.firstScan.ended(this.#clock)
   }
 
   /** False when there is certainly no copy of the key. */
