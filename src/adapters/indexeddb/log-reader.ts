@@ -1,5 +1,5 @@
 /**
- * Reads the write-ahead log, which may have megabytes. A page reads it to draw early, and its engine
+ * Reads the write-ahead log, which may have megabytes. An app reads it to draw early, and its engine
  * does a moment later. An entry never changes, so the two share a reader that fetches each one once.
  * They share its cache of pages too, which is right for as long as the log has lost no entry.
  */

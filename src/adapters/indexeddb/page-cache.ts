@@ -1,6 +1,6 @@
 /**
  * Pages that were read lately. A read brings a whole page, and neighbouring keys are often read
- * together. And what a page of the app has read to draw early, its engine reads a moment later.
+ * together. And what an app has read to draw early, its engine reads a moment later.
  *
  * The log is newer than any page. So a page here stays right until a checkpoint takes one of its
  * keys out of the log, however the pages on the disk are split meanwhile.

@@ -6,6 +6,7 @@
  * It takes several transactions, so nothing may be committed meanwhile.
  */
 import { keyBytes, keyText } from '../rows/key-text.ts'
+import { after } from './page-cache.ts'
 import type { Stretch, Wanted } from './stretches.ts'
 
 /** Fewer keys are read one by one. */
@@ -29,7 +30,7 @@ export async function readNeighbours(
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
     const run = texts.filter(text => text.slice(0, 1) === kind).sort()
     if (run.length < neighboursMin) continue
-    const [from, before] = [keyBytes(run[0] as string), keyBytes(`${run.at(-1)}\0`)]
+    const [from, before] = [keyBytes(run[0] as string), keyBytes(after(run.at(-1) as string))]
     const stretch = await rows.stretch({ range: { prefix: keyBytes(kind), from, before }, records })
     const reached = stretch.rest?.after && keyText(stretch.rest.after)
     for (const text of run) if (reached === undefined || text <= reached) found.set(text, undefined)
