@@ -1,7 +1,8 @@
 /**
- * Reads the write-ahead log, which may have megabytes. An app reads it to draw early, and its engine
- * does a moment later. An entry never changes, so the two share a reader that fetches each one once.
- * They share its cache of pages too, which is right for as long as the log has lost no entry.
+ * Reads the write-ahead log, which may have megabytes. An app reads it to draw early, and its
+ * engine does a moment later. An entry never changes, so the two share a reader that fetches each
+ * one once. They share its cache of pages too, which is right for as long as the log has lost no
+ * entry.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { unpack, type Packed } from './packed-rows.ts'
