@@ -9,6 +9,7 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { backoffMs, type Surroundings } from '../../support/surroundings.ts'
+import { rowsByGroup, wrongRows, type SourceName } from './given-rows.ts'
 import { ListCopies, ownList } from './list-copies.ts'
 import { unreadable, type CopyParts, type ListCopy } from './list-copy.ts'
 import { isSameValue } from './same-value.ts'
@@ -147,14 +148,11 @@ export class Deriver<Source, Value, Group> implements Derivation {
     const { rows, intoGroups } = this.#options
     try {
       const given = rows(source, entry as Group, { id, group: from === ownList ? undefined : from })
-      const byGroup = new Map(given.map(({ group = ownList, value }) => [group, value]))
-      const isPlaced = (group: unknown): boolean =>
-        typeof group === 'string' && (group === ownList) === (intoGroups === undefined)
-      if (byGroup.size === given.length && [...byGroup.keys()].every(isPlaced)) return byGroup
-      throw new StoreError(
-        'ERR_OPTIONS',
-        'rows must give at most one row for each group, and name it only if there are intoGroups.'
-      )
+      const origin = (): SourceName => ({ list: this.#sources.listOf(from).list, id })
+      const byGroup = rowsByGroup(given, intoGroups !== undefined, origin)
+      if ([...byGroup.values()].some(value => value === undefined))
+        this.#parts.failed(wrongRows(origin(), 'a row without a value'))
+      return byGroup
     } catch (error) {
       this.#parts.failed(error)
       return new Map()

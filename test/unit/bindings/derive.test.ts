@@ -139,6 +139,25 @@ test('a row that cannot be written takes the old one away, names its source, and
   )
 })
 
+test.each([
+  ['a row without a value', () => [{ value: undefined }]],
+  ['two rows for one group', () => [{ value: 'one' }, { value: 'two' }]],
+  ['a row with a wrong group', () => [{ group: 'ada', value: 'one' }]],
+  ['a promise', async () => [{ value: 'one' }]]
+])('%s takes the old row away, and is reported with its source', async (_, rows) => {
+  const { server } = testing
+  const from = server.collection('offers', { of: text() })
+  const into = server.collection('public', { of: text() })
+  await Promise.all([from.put('bike', 'new'), into.put('bike', 'old')])
+  const errors: unknown[] = []
+  const onError = (error: unknown): unknown => errors.push(error)
+  await derive(server, { from, into, rows: rows as never, onError }).settled()
+  expect(await into.keys()).toEqual([])
+  expect(errors).toMatchObject([
+    { code: 'ERR_OPTIONS', details: { source: { list: 'offers', id: 'bike' } } }
+  ])
+})
+
 test('a row that reads back differently stays, and is reported once', async () => {
   const { server } = testing
   const from = server.collection('posts', { of: text() })
