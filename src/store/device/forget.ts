@@ -12,21 +12,17 @@ import { prefixes, spareKey } from '../../protocol/machine/storage-layout.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import type { ForgetResult } from '../api/device.ts'
 import { ringOf } from '../cluster/status.ts'
-import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import { unsentKeys } from '../local/unsent.ts'
-import type { Outbox } from '../outbox/outbox.ts'
 import type { CheckedForgetting } from '../input/call-input.ts'
 import { AllParts, piecesOf } from './all-parts.ts'
 import type { AskParts } from './tab-parts.ts'
-import { sum, UnsentWork } from './unsent-work.ts'
+import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
 
 const lookEveryMs = 50
 
 /** A running peer whose data is to be deleted. */
-export interface Forgetting {
-  readonly run: Run
-  readonly outbox: Outbox
+export interface Forgetting extends CountedPeer {
   /** Asks each tab that has added a part. */
   readonly tabsWithParts: ReadonlySet<AskParts>
   /** Throws once the run is over. */
@@ -84,6 +80,7 @@ export async function forgetDevice(
   const isBlocked =
     !isForced &&
     (left.inDoubt > 0 ||
+      own.sync.underWay().length > 0 ||
       peers.some(({ outbox }) => outbox.entries.undelivered().length > 0) ||
       sum(parts.counts, piecesOf) > 0)
   if (isCheckOnly) {
@@ -144,21 +141,28 @@ interface Waiting {
   readonly isLate: () => boolean
 }
 
-/** Without a time of the caller's, the time begins anew whenever some work has been delivered. */
+/**
+ * Without a time of the caller's, the time begins anew whenever some work has been delivered, and
+ * whenever a batch or a clear has taken a step, which may add to the work.
+ */
 function waitingFor(
   own: Forgetting,
   peers: readonly Forgetting[],
   parts: AllParts,
   givenMs: number | undefined
 ): Waiting {
-  const { clock, options } = own.run
+  const { calls, clock, options } = own.run
   const timeoutMs = givenMs ?? options.timeoutMs
   let untilMs = clock.monotonicMs() + timeoutMs
   let fewestUnsent = Infinity
+  let { steps } = calls
   const look = async (): Promise<void> => {
     await parts.count()
     own.mustRun()
+    if (calls.steps > steps) fewestUnsent = Infinity
+    steps = calls.steps
     const unsent =
+      own.sync.underWay().length +
       sum(peers, ({ outbox }) => outbox.entries.at.waiting.size + outbox.entries.at.held.size) +
       sum(parts.counts, part => part.unsent)
     if (givenMs === undefined && unsent < fewestUnsent) untilMs = clock.monotonicMs() + timeoutMs
@@ -178,7 +182,7 @@ function waitingFor(
  * to wait for before leaving.
  */
 function deliver(peer: Forgetting, isLate: () => boolean): () => boolean {
-  const { run, outbox } = peer
+  const { run, outbox, sync } = peer
   const { connectivity } = run
   const isAnswered = outbox.verifyDelivered()
   // A peer that has just started is on its own long before its first dial can have failed. One that
@@ -187,6 +191,7 @@ function deliver(peer: Forgetting, isLate: () => boolean): () => boolean {
     connectivity.isOnItsOwn && (connectivity.isOffline || connectivity.isReaching)
   return () =>
     outbox.isDelivered &&
+    sync.underWay().length === 0 &&
     (isOnline(peer) ? isLate() || isAnswered() : staysAlone() && unsentKeys(run) === 0)
 }
 

@@ -6,12 +6,15 @@ import type { Run } from '../engine/run.ts'
 import { unsentKeys } from '../local/unsent.ts'
 import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import type { SyncStates } from '../outbox/sync-state.ts'
 import { piecesOf } from './all-parts.ts'
 import type { PartCount } from './tab-parts.ts'
 
-interface CountedPeer {
+export interface CountedPeer {
   readonly run: Run
   readonly outbox: Outbox
+  /** A batch first reads all its keys, and only then enters the outbox. */
+  readonly sync: Pick<SyncStates, 'underWay'>
 }
 
 /** All that a sign-out deletes. */
@@ -95,8 +98,8 @@ export class UnsentWork {
     return reasons
   }
 
-  #keysAtRisk({ run, outbox }: CountedPeer, peerIds: readonly PeerId[]): number {
-    const names = new Set(outbox.entries.undelivered().map(nameOf))
+  #keysAtRisk({ run, outbox, sync }: CountedPeer, peerIds: readonly PeerId[]): number {
+    const names = new Set([...outbox.entries.undelivered().map(nameOf), ...sync.underWay()])
     const inOutbox = [...names].filter(name => !this.#keysOfParts.has(name)).length
     return inOutbox + unsentKeys(run, names, peerIds)
   }

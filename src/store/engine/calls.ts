@@ -90,6 +90,8 @@ export interface CallsParts {
 export class Calls {
   /** When an operation last ended, or took a step. Only {@link idle} needs it, so it begins then. */
   progressMs = Number.NEGATIVE_INFINITY
+  /** How often {@link advanced} has been called. */
+  steps = 0
   readonly #waiting = new InFlightMap<number, Waiting>()
   readonly #idle: (() => void)[] = []
   readonly #parts: CallsParts
@@ -130,11 +132,12 @@ export class Calls {
 
   /** An operation has taken one of many steps. */
   advanced(): void {
-    if (this.#idle.length > 0) this.progressMs = this.#parts.clock.monotonicMs()
+    this.steps += 1
+    this.#noteProgress()
   }
 
   ended(): void {
-    this.advanced()
+    this.#noteProgress()
     this.#operations -= 1
     if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
   }
@@ -201,6 +204,10 @@ export class Calls {
       const error = ended(reason, writeOf(waiting))
       this.#take(call)?.reject(error)
     }
+  }
+
+  #noteProgress(): void {
+    if (this.#idle.length > 0) this.progressMs = this.#parts.clock.monotonicMs()
   }
 
   #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {

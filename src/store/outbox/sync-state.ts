@@ -129,6 +129,11 @@ export class SyncStates {
     return () => void this.#listeners.delete(listener)
   }
 
+  /** The names of the keys and lists that calls under way are writing or clearing. */
+  underWay(): readonly string[] {
+    return [...this.#savingWrites().map(({ name }) => name), ...[...this.#clears.keys()].flat()]
+  }
+
   /** Resolves when other peers have all writes, or when one of the signals aborts. */
   async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()

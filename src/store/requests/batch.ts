@@ -97,6 +97,7 @@ export class Batches {
     // After an abort the writes go on, and nobody waits for them.
     durable.catch(() => undefined)
     if (outbox.showing !== undefined) await outbox.showing
+    run.calls.advanced()
     call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)

@@ -42,6 +42,7 @@ export async function clearLists(
       let next: Uint8Array | undefined
       do {
         const page = await read(list, next, pageItems)
+        peer.run.calls.advanced()
         // A clear takes many commits, so its mark can only say that it has begun.
         if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
         const deletes = page.entries.map(async ({ key, context }) => {

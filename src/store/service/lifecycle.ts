@@ -220,6 +220,7 @@ export class Lifecycle {
     return {
       run: this.run,
       outbox: this.outbox,
+      sync: this.sync,
       tabsWithParts: this.tabsWithParts,
       mustRun: this.thisRun(),
       leave: () => (this.#departure ??= depart(this.run)).left(undefined),

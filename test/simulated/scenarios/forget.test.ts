@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+import type { BatchOptions } from '../../../src/store/api/batch.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import { text } from '../../../src/store/collections/data-types/data-types.ts'
 import { ada, ben, clusterOf, cutOff, cyd as tab } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 
@@ -84,6 +87,53 @@ test('the only owner does not forget the only copies, and is a member again afte
   })
   expect(await cluster.settle()).toBe(true)
   expect((await cluster.get(ada, 'cart')).values).toEqual(['milk'])
+})
+
+describe('forget() while a call of many writes is under way', () => {
+  const ids = Array.from({ length: 1500 }, (_, index) => String(index))
+  const notesOf = (peer: Peer) => peer.collection('u', { of: text() })
+  const importAll = (peer: Peer, options?: BatchOptions) =>
+    peer.batch(batch => ids.forEach(id => batch.put(notesOf(peer), id, 'note')), options)
+
+  /** Reading the keys alone takes this device longer than its `timeoutMs`. */
+  async function slowDevice() {
+    const cluster = await guardedCluster(1, { network: { delayMinMs: 400, delayMaxMs: 400 } })
+    const device = await cluster.client(own('u'))
+    return { cluster, device }
+  }
+
+  test.each([{}, { until: 'saved here' } as const])('delivers a batch with %o', async options => {
+    const { cluster, device } = await slowDevice()
+    const both = await cluster.ask(device, peer =>
+      Promise.allSettled([importAll(peer, options), peer.forget()])
+    )
+    expect(both).toMatchObject([{ status: 'fulfilled' }, { value: { givenUp: 0 } }])
+    expect([rowsLeft(cluster, device), cluster.keys(ada).length]).toEqual([0, ids.length])
+  })
+
+  test('counts a batch for which the time was too short, and lets it go on', async () => {
+    const { cluster, device } = await slowDevice()
+    const both = await cluster.ask(device, peer =>
+      Promise.allSettled([importAll(peer), peer.forget({ timeoutMs: 10 })])
+    )
+    expect(both).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: { code: 'ERR_UNSENT_WRITES', details: { writes: ids.length } } }
+    ])
+  })
+
+  test('waits for a clear, and for the batch behind it', async () => {
+    const { cluster, device } = await slowDevice()
+    await cluster.ask(device, importAll)
+    const all = await cluster.ask(device, peer =>
+      Promise.allSettled([notesOf(peer).clear(), importAll(peer), peer.forget()])
+    )
+    expect(all).toMatchObject([
+      { value: { deleted: ids.length } },
+      { status: 'fulfilled' },
+      { value: { givenUp: 0 } }
+    ])
+  })
 })
 
 describe('forget() after a server has lost acknowledged writes', () => {
