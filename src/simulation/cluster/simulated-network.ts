@@ -111,6 +111,8 @@ export class SimulatedNetwork {
   /** The peers' links. By default only {@link NetworkQuality} limits them. */
   readonly lines: Uplinks = new Uplinks()
   readonly #dialling = new Set<string>()
+  /** The links among those whose last dial was refused. */
+  readonly #refused = new Set<string>()
   readonly statistics: NetworkStatistics = {
     sent: 0,
     sentBytes: 0,
@@ -140,6 +142,10 @@ export class SimulatedNetwork {
   attach(endpoint: Endpoint): void {
     this.#runs.set(endpoint.peer, { endpoint, open: new Map() })
     this.#mesh?.attach(endpoint.peer)
+    // A new run knows of no refusal, so it does not wait for the pause of the last one.
+    for (const other of this.#wanted.get(endpoint.peer) ?? [])
+      for (const way of [link(endpoint.peer, other), link(other, endpoint.peer)])
+        if (this.#refused.delete(way)) this.#dialling.delete(way)
     this.#dialFor(endpoint.peer)
   }
 
@@ -390,6 +396,7 @@ export class SimulatedNetwork {
     this.#dialling.add(link(a, b))
     this.#time.after(1 + this.#random.below(withinMs), () => {
       this.#dialling.delete(link(a, b))
+      this.#refused.delete(link(a, b))
       if (this.#runs.has(a) && this.#runs.has(b) && this.#shouldDial(a, b)) this.#dial(a, b)
     })
   }
@@ -406,6 +413,7 @@ export class SimulatedNetwork {
       : right.admit(a, left.hello()) && left.admit(b, right.hello(a))
     if (!isAdmitted) {
       this.statistics.refused += 1
+      this.#refused.add(link(a, b))
       return this.#dialLater(a, b, REFUSED_REDIAL_MS)
     }
     this.#notice(a, b)

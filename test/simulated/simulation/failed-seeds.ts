@@ -1084,5 +1084,12 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     devices: true,
     found:
       'an offline delete was dropped when its entry became overdue, and another user had renewed it'
+  },
+  {
+    seed: 8700969,
+    operations: 300,
+    tabs: true,
+    found:
+      'the simulated network kept a new run waiting for the pause after a refusal of the last one'
   }
 ]
