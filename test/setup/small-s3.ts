@@ -105,7 +105,7 @@ export function smallS3(): RequestListener {
 
   function answer({ url = '', method = '', headers }: IncomingMessage, body: Buffer): Answer {
     const { pathname, searchParams: query } = new URL(url, 'http://s3')
-    const [, bucket, key = ''] = /^\/([^/]*)\/?(.*)$/.exec(pathname) ?? []
+    const [, bucket, key = ''] = /^\/([^/]*)\/?(.*)$/.exec(decodeURIComponent(pathname)) ?? []
     if (bucket !== 'files') return error(404, 'NoSuchBucket')
     if (key === '')
       return query.has('uploads') ? listUploads(query.get('prefix') ?? '') : list(query)
@@ -121,7 +121,9 @@ export function smallS3(): RequestListener {
     if (headers['if-none-match'] === '*' && objects.has(key))
       return error(412, 'PreconditionFailed')
     const source = headers['x-amz-copy-source']
-    const bytes = source ? objects.get(String(source).replace(/^\/?files\//, ''))?.bytes : body
+    const bytes = source
+      ? objects.get(decodeURIComponent(String(source)).replace(/^\/?files\//, ''))?.bytes
+      : body
     if (bytes === undefined) return error(404, 'NoSuchKey')
     objects.set(key, stored(bytes))
     return [200, source ? tag('CopyObjectResult') : '']

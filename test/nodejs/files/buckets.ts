@@ -48,7 +48,8 @@ export async function bucketOn(
   await once(front.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => front.close().closeAllConnections())
   const { port } = front.address() as AddressInfo
-  const bucketUrl = `http://127.0.0.1:${port}/files/${crypto.randomUUID()}`
+  // A plus is easily signed or read as a space.
+  const bucketUrl = `http://127.0.0.1:${port}/files/c++${crypto.randomUUID()}`
   return { storage: s3Storage({ ...key, bucketUrl }), proxy }
 }
 

@@ -102,7 +102,13 @@ test('a key that may not list multipart uploads sends a large file whole, and sa
   expect(errors).toMatchObject([{ message: expect.stringContaining('ListBucketMultipartUploads') }])
 })
 
-test.each(Object.entries(strangers))(
+const passingErrors = {
+  'a request to slow down': answering(429, {}, '<Error><Code>SlowDown</Code></Error>'),
+  'a timeout': answering(400, {}, '<Error><Code>RequestTimeout</Code></Error>'),
+  'a wrong clock': answering(403, {}, '<Error><Code>RequestTimeTooSkewed</Code></Error>')
+}
+
+test.each(Object.entries({ ...strangers, ...passingErrors }))(
   '%s is no refusal of multipart uploads',
   async (_name, stranger) => {
     const { storage, proxy } = await bucketOn('a small S3')

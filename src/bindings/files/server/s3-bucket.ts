@@ -33,6 +33,8 @@ interface Place {
 const timeoutMs = { usual: 30_000, ofMove: 600_000 } as const
 /** A page of a listing has 1,000 keys of at most 1,024 bytes. */
 const answerBytesMax = 4 * 2 ** 20
+/** Errors that say nothing of what the key may do. */
+const passingCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
 const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 export class S3Bucket {
@@ -41,7 +43,7 @@ export class S3Bucket {
   #place: Place | undefined
 
   constructor(url: string, key: { accessKeyId: string; secretAccessKey: string; region: string }) {
-    this.#url = url
+    this.#url = withoutPlus(url)
     this.#client = new AwsClient({ ...key, service: 's3', retries: 2 })
   }
 
@@ -106,7 +108,7 @@ export class S3Bucket {
 
   async copy(from: string, to: string): Promise<void> {
     const { root, folder, name = root.split('/').at(-1) ?? '' } = await this.#knownPlace()
-    const headers = { 'x-amz-copy-source': encodeURI(`/${name}/${folder}${from}`) }
+    const headers = { 'x-amz-copy-source': withoutPlus(encodeURI(`/${name}/${folder}${from}`)) }
     await this.document('PUT', to, 'CopyObjectResult', { headers, body: '' })
   }
 
@@ -189,6 +191,11 @@ export class S3Bucket {
   }
 }
 
+/** The signature, and some servers, take a plus in a path for a space. */
+function withoutPlus(url: string): string {
+  return url.replaceAll('+', '%2B')
+}
+
 function withQuery(url: string, query: Fields): string {
   const pairs = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
   return pairs.length === 0 ? url : `${url}?${pairs.join('&')}`
@@ -217,7 +224,8 @@ function isDocument({ status, text }: S3Answer, root: string): boolean {
 /** A server without multipart uploads may ignore the query, and list the bucket. */
 function refusesUploads(answer: S3Answer): boolean {
   const { status, text } = answer
-  const isDenied = status >= 400 && status < 500 && s3CodeOf(text) !== undefined
+  const code = s3CodeOf(text)
+  const isDenied = status >= 400 && status < 500 && code !== undefined && !passingCodes.test(code)
   return isDenied || status === 405 || status === 501 || isDocument(answer, 'ListBucketResult')
 }
 
