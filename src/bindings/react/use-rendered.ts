@@ -1,6 +1,6 @@
 /** React's hooks for the time in which a page has only the rows that its server has rendered. */
 import { useEffect, useInsertionEffect, useRef, useState, useSyncExternalStore } from 'react'
-import { firstValue, type LiveRows } from '../../store/api/first-value.ts'
+import { firstValue, outdatedRows, type LiveRows } from '../../store/api/first-value.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Rendered } from '../../store/api/rendered.ts'
 import { earlyRows } from '../rendered/early-rows.ts'
@@ -17,12 +17,13 @@ export function useEarlyRows<Value>(
   hasRead: boolean
 ): LiveRows<Value> | undefined {
   const rows = rendered && earlyRows(rendered)
+  const isOutdated = rendered !== undefined && outdatedRows.has(rendered)
   // Another component may read a moment before this one does.
   const onScreen = useRef<typeof rows>(undefined)
   const shown = useSyncExternalStore(
     rows?.shown.subscribe ?? neverChanges,
     () =>
-      hasRead || (rows?.isReplaced && onScreen.current !== rows)
+      hasRead || ((isOutdated || rows?.isReplaced) && onScreen.current !== rows)
         ? undefined
         : rows?.shown.snapshot(),
     () => rendered && firstValue(rendered)

@@ -8,6 +8,7 @@ import type { Live } from '../../support/live.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { earlyRows } from './early-rows.ts'
 import { jsonCopy } from './json-copy.ts'
+import { isUserGone } from './page-logins.ts'
 import { makeWaitingEdits, waitForPeer, waitingMax } from './waiting-edits.ts'
 
 /** `put`, `update` and `delete` of a collection with a data type. */
@@ -31,7 +32,7 @@ export function editsOn<Value>(parts: () => EditParts<Value>): Edits<Value> {
       makeWaitingEdits(peer)
       return collectionOf(peer)
     }
-    if (rendered !== undefined) return earlyEdits(rendered, collectionOf)
+    if (rendered !== undefined && !isUserGone(rendered)) return earlyEdits(rendered, collectionOf)
     throw new StoreError('ERR_CLOSED', 'The page has no peer, and no rendered rows to edit.')
   }
   const update = async (...input: Parameters<Edits<Value>['update']>): Promise<unknown> =>

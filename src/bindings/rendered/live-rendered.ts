@@ -1,6 +1,12 @@
 /** Rendered rows as a live value, for any framework. It needs no peer at first. */
 import type { LiveEntries, LiveEntry } from '../../store/api/collections.ts'
-import { firstValue, fitting, isForPeer, type LiveRows } from '../../store/api/first-value.ts'
+import {
+  firstValue,
+  fitting,
+  isForPeer,
+  outdatedRows,
+  type LiveRows
+} from '../../store/api/first-value.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Rendered, RenderedEntries, RenderedEntry } from '../../store/api/rendered.ts'
 import type { WatchRangeOptions } from '../../store/api/requests.ts'
@@ -75,7 +81,10 @@ export function liveRendered<Value, Part extends string | Range = Range>(
       last = isSameUser ? read() : nothing.snapshot()
       parts = { peer, collectionOf, rendered: undefined }
       if (peer !== undefined) makeWaitingEdits(peer)
-      source.set(peer === undefined ? nothing : open(peer))
+      const rows = peer === undefined ? nothing : open(peer)
+      const isEarly = source.snapshot() === early?.shown
+      if (isEarly && rendered && outdatedRows.has(rendered)) last = nothing.snapshot()
+      source.set(rows)
     }
   }
 }

@@ -13,6 +13,12 @@ export type LiveRows<Value> = LiveEntries<Value> | LiveEntry<Value>
 /** The user of each peer that a session has opened. A peer itself knows only its grants. */
 export const usersOfPeers: WeakMap<object, string> = /* @__PURE__ */ new WeakMap()
 
+/**
+ * Rows that were read before a change which this page has shown, as when a router has fetched them
+ * ahead of a click. They are merged with the device's copy like any others, but never shown alone.
+ */
+export const outdatedRows: WeakSet<Rendered> = /* @__PURE__ */ new WeakSet()
+
 export function isForPeer({ user, cluster }: RenderedRows, peer: object): boolean {
   return (usersOfPeers.get(peer) ?? user) === user && Reflect.get(peer, 'cluster') === cluster
 }

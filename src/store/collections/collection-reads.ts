@@ -159,9 +159,16 @@ export function collectionReads<Value>(
   const beginning = <State>(
     initial: Rendered<Value> | null | undefined,
     part: string | WatchRangeOptions
-  ): { first: State | undefined; subjectOf: (plain: Subject) => Subject } => {
+  ): Beginning<State> => {
     const rendered = fitting(initial, { peer, list }, part)
+    if (rendered !== undefined) mirrors.noteRendered(rendered)
+    let last: unknown
     return {
+      noteShown: ({ rows, isKnown }) => {
+        if (last !== undefined && rows !== last) mirrors.noteChange(list)
+        // The step from rendered rows to the peer's is no change.
+        last = isKnown && !(rendered && isShownAlone(rendered)) ? rows : undefined
+      },
       first: rendered && isShownAlone(rendered) ? (firstValue(rendered) as State) : undefined,
       subjectOf: plain => (rendered ? mirrors.withRendered(plain, rendered, isDataType) : plain)
     }
@@ -184,7 +191,10 @@ export function collectionReads<Value>(
         : watchOne(id, options)) as CollectionReads<Value>['watch'],
     changes: options => collectionChanges(peer.changes(list, options), formats),
     live: options => {
-      const { first, subjectOf } = beginning<LiveEntries<Value>>(options?.initial, options ?? {})
+      const { first, subjectOf, noteShown } = beginning<LiveEntries<Value>>(
+        options?.initial,
+        options ?? {}
+      )
       return following<LiveEntries<Value>, Entry<Value>, Unreadable>(
         peer.stopped(),
         unknownEntries,
@@ -199,12 +209,15 @@ export function collectionReads<Value>(
               follower
             )
           },
-          stateOf: projected => ({ ...entriesOf(projected), error: undefined })
+          stateOf: projected => {
+            noteShown(projected)
+            return { ...entriesOf(projected), error: undefined }
+          }
         }
       )
     },
     liveEntry: (id, options) => {
-      const { first, subjectOf } = beginning<LiveEntry<Value>>(options?.initial, id)
+      const { first, subjectOf, noteShown } = beginning<LiveEntry<Value>>(options?.initial, id)
       return following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(
         peer.stopped(),
         unknownEntry,
@@ -220,12 +233,21 @@ export function collectionReads<Value>(
               signal,
               follower
             ),
-          stateOf: ({ rows: [only], from }) => ({ ...unknownEntry, ...only, from })
+          stateOf: projected => {
+            noteShown(projected)
+            return { ...unknownEntry, ...projected.rows[0], from: projected.from }
+          }
         }
       )
     },
     sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
   }
+}
+
+interface Beginning<State> {
+  readonly first: State | undefined
+  readonly subjectOf: (plain: Subject) => Subject
+  readonly noteShown: (projected: Projected<unknown, unknown>) => void
 }
 
 /** Entries that `entries()` reads and decodes at a time. */

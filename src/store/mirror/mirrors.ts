@@ -3,6 +3,7 @@
  * live value, which calls its listeners.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { abortable } from '../runtime/iterators.ts'
@@ -11,6 +12,7 @@ import { PendingEdits } from './edits.ts'
 import { Mirror } from './mirror.ts'
 import { Projection, type Projected, type ProjectionEvents, type RowDecoder } from './projection.ts'
 import { isSameSubject, nameIn, type Subject } from './subjects.ts'
+import { outdatedRows } from '../api/first-value.ts'
 import type { Rendered } from '../api/rendered.ts'
 import { renderedSubject } from './rendered-subject.ts'
 
@@ -19,6 +21,7 @@ import { renderedSubject } from './rendered-subject.ts'
  * have the grant.
  */
 const retryMs = 1000
+const changedListsMax = 1024
 
 export interface LiveListener<Row, Fault> {
   show(projected: Projected<Row, Fault>): void
@@ -31,9 +34,22 @@ export class Mirrors {
   /** By the prefix of their subjects. */
   readonly #mirrors = new Map<string, readonly Mirror[]>()
   readonly #rendered = new WeakMap<Rendered, Subject>()
+  /** By list, when a live value has last shown a change, by the servers' clock. */
+  readonly #changedAtMs = new RecentMap<string, number>(changedListsMax)
 
   constructor(link: Link) {
     this.#link = link
+  }
+
+  /** A live value of this list has shown a change. */
+  noteChange(list: string): void {
+    this.#changedAtMs.set(list, this.#link.clock.wallMs() - this.#link.clockLeadMs)
+  }
+
+  /** A live value is about to begin with these rows. */
+  noteRendered(rendered: Rendered): void {
+    const isOlder = rendered.readAt < (this.#changedAtMs.get(rendered.list) ?? 0)
+    if (isOlder && !this.#rendered.has(rendered)) outdatedRows.add(rendered)
   }
 
   /** All live values that begin with these rows share one subject, and so one mirror. */

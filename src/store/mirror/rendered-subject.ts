@@ -15,7 +15,7 @@ import {
   type WholeRecord
 } from '../../core/versions/record.ts'
 import { textOf, utf8 } from '../../support/text.ts'
-import { boundBytes, spanRead } from '../api/first-value.ts'
+import { boundBytes, outdatedRows, spanRead } from '../api/first-value.ts'
 import type { Rendered, RenderedWrite } from '../api/rendered.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { checkRequestOptions } from '../input/options.ts'
@@ -37,7 +37,7 @@ const mergedRows = new WeakSet<Rendered>()
 
 /** True until a peer has merged these rows with its copy. After that they would be a step back. */
 export function isShownAlone(rendered: Rendered): boolean {
-  return !mergedRows.has(rendered)
+  return !mergedRows.has(rendered) && !outdatedRows.has(rendered)
 }
 
 /** The writes among these that the running peer may not have. An edit must supersede them too. */

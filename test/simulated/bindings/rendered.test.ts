@@ -4,6 +4,7 @@ import { act, createElement, type ReactNode } from 'react'
 import { hydrateRoot } from 'react-dom/client'
 import { renderToString } from 'react-dom/server'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { noteLogin, pageLogins } from '../../../src/bindings/rendered/page-logins.ts'
 import { useEdits, useEntry } from '../../../src/entry/react.ts'
 import { counter, encrypted, json, record, text } from '../../../src/entry/public.ts'
 import {
@@ -77,13 +78,15 @@ async function scene(grant = 'tasks', servers = 1) {
       const rows = await atServer(tasks => renderedEntries(tasks, login, options))
       return JSON.parse(JSON.stringify(rows)) as typeof rows
     },
+    /** Leaves a copy as an earlier page would. A live value would count as this page's screen. */
     visit: async (meanwhile?: () => Promise<unknown>) => {
-      const leave = tasksOf(peer)
-        .live()
-        .subscribe(() => undefined)
+      const left = new AbortController()
+      void (async () => {
+        for await (const _ of tasksOf(peer).watch({ signal: left.signal }));
+      })()
       await cluster.run(1000)
       await meanwhile?.()
-      leave()
+      left.abort()
       await cluster.run(1000)
     },
     offline: async (isOffline: boolean) => {
@@ -165,6 +168,22 @@ describe('a live value with rendered rows', () => {
     await atServer(it => it.delete('c'))
     expect(screens).toEqual(['c b', 'c b a', 'b a'])
     expect(screensOf(tasks.live({ initial, reverse: true }), textOf)).not.toContain('c b')
+  })
+
+  test('does not begin with rows that a router has fetched before a change on the screen', async () => {
+    const { render, tasks, peer, atDevice, cluster } = await scene()
+    const [first, unchanged] = [await render(), await render()]
+    const prefetched = [await render(), await render()]
+    screensOf(tasks.live({ initial: first }), textOf)
+    await cluster.run(1000)
+    expect(screensOf(tasks.live({ initial: unchanged }), textOf)).toEqual(['a b c'])
+    await atDevice(it => Promise.all([it.update('a', vote), it.delete('b')]))
+    const list = liveRendered(prefetched[0], tasksOf)
+    list.follow(peer)
+    const all = [list, tasks.live({ initial: prefetched[1] })].map(it => screensOf(it, textOf))
+    all.push(screensOf(tasks.live({ initial: await render() }), textOf))
+    await cluster.run(1000)
+    expect(all).toEqual([['', 'a+ c'], ['', 'a+ c'], ['a+ c']])
   })
 
   test('does not go back to an older copy, and shows unsent edits field by field', async () => {
@@ -268,6 +287,15 @@ describe('a live value with rendered rows', () => {
 })
 
 describe('edits before the page has a peer', () => {
+  test('fail once the user has signed out, and wait for no next login', async () => {
+    const initial = await (await scene()).render()
+    const list = liveRendered(initial, tasksOf)
+    const before = pageLogins.snapshot()
+    onTestFinished(() => pageLogins.set(before))
+    noteLogin(initial.cluster, undefined)
+    await expect(list.put('d', task('d'))).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  })
+
   test.each([
     ['no copy', 'online'],
     ['no copy', 'offline'],
@@ -475,7 +503,8 @@ test(
   long,
   async () => {
     const { peer, atServer, cluster } = await scene()
-    const initial = await atServer(it => renderedEntry(it, 'a', login))
+    let initial = await atServer(it => renderedEntry(it, 'a', login))
+    const prefetched = structuredClone(initial)
     const drawn: string[] = []
     function Row({ of }: { readonly of?: Peer }): ReactNode {
       const line = lineOf(useEntry(of && tasksOf(of), 'a', { initial, suspend: true }).value)
@@ -505,8 +534,10 @@ test(
     await act(() => atServer(it => it.update('a', rename('A'))))
     await show({})
     await show({ of: peer, key: 'mounted again' })
+    initial = prefetched
+    await show({ of: peer, key: 'of a router' })
     await act(async () => root.unmount())
-    expect(drawn).toEqual(['a', 'a+', 'A+', 'none', 'A+'])
+    expect(drawn).toEqual(['a', 'a+', 'A+', 'none', 'A+', 'none', 'A+'])
     expect(complaints).not.toHaveBeenCalled()
   }
 )
