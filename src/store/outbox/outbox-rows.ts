@@ -289,7 +289,9 @@ export class OutboxRows {
       if (hasRow) this.#stored.add(entry.number)
       else this.#stored.delete(entry.number)
       for (const { number } of replaced) this.#stored.delete(number)
-      this.#replaced.delete(entry.number)
+      // The entry may have replaced others during this commit. Their rows go in its next one.
+      const left = this.takeReplaced(entry).filter(other => !replaced.includes(other))
+      if (left.length > 0) this.#replaced.set(entry.number, left)
     }
     return undefined
   }

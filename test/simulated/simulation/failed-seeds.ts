@@ -1091,5 +1091,12 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     tabs: true,
     found:
       'the simulated network kept a new run waiting for the pause after a refusal of the last one'
+  },
+  {
+    seed: 8800168,
+    operations: 300,
+    tabs: true,
+    found:
+      'an entry replaced another while its own row was being written, so the old row stayed, and showed a deleted entry after a reload'
   }
 ]
