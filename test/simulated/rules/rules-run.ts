@@ -16,6 +16,7 @@ import { agreeIn } from '../../../src/bindings/agree/agree.ts'
 import { Deriver } from '../../../src/bindings/derive/deriver.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { tombstoneGraceMsDefault } from '../../../src/core/limits.ts'
 import { prng, type Prng } from '../../../src/core/prng.ts'
 import { counter, record, register, text, type Peer } from '../../../src/entry/public.ts'
 import { faultKinds, type FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
@@ -40,7 +41,8 @@ import { ThinnedKeys, type Key } from './thinned-keys.ts'
 /** The names under which the counts have the seeds that needed an excuse. */
 export const excuses = {
   thinned: 'excused because a write that one owner had missed was lost with a disk',
-  unstored: "excused because a device's disk had failed, and its page was then reloaded"
+  unstored: "excused because a device's disk had failed, and its page was then reloaded",
+  misdated: "excused because a device's clock had jumped, and an owner then lacked what it showed"
 } as const
 const users = ['ann', 'bob', 'eve']
 const steps = 60
@@ -390,6 +392,13 @@ class RulesRun {
     const shown = new Set<string>()
     // The last page could not store what it had seen, so this one begins with an older state.
     let isStale = hasDiskFailed(this.#fired.events, peer.peerId)
+    const { clock } = this.#stage.cluster.peer(peer.peerId)
+    /** By token, how wrong the device's clock was when the list first had its effect. */
+    const skewsMs = new Map<string, number>()
+    // After such a jump the device takes its copy for so old that a delete may have been reaped.
+    const isMisdated = (token: string): boolean =>
+      Math.abs(clock.wallSkewMs - (skewsMs.get(token) ?? clock.wallSkewMs)) >
+        tombstoneGraceMsDefault / 2 && this.#thinned.lacksAtAnOwner(['counts', token])
     const draw = (): void => {
       const { waiting, refused, error } = actions.live().snapshot()
       // An expired ticket takes everything off the screen.
@@ -400,10 +409,15 @@ class RulesRun {
         ...counts.snapshot().entries.map(({ id }) => id)
       ])
       isStale &&= counts.snapshot().from !== 'owners'
+      for (const { id } of counts.snapshot().entries)
+        if (!skewsMs.has(id)) skewsMs.set(id, clock.wallSkewMs)
       for (const token of shown) {
         if (now.has(token) || !counts.snapshot().isKnown) continue
         if (isStale) this.#excused.add(excuses.unstored)
-        else
+        else if (isMisdated(token)) {
+          this.#excused.add(excuses.misdated)
+          shown.delete(token)
+        } else
           this.#report(this.#problems, `FLICKER: ${token} has left the screen`, [['counts', token]])
       }
       for (const { input } of waiting)

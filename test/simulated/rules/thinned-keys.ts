@@ -1,8 +1,9 @@
 /**
- * The one case that the rules run excuses, as the guarantees name it: an owner has missed a write,
+ * A case that the rules run excuses, as the guarantees name it: an owner has missed a write,
  * and one of its two holders then loses it with its disk. A majority can then answer without it.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
 import { covers } from '../../../src/core/versions/causal-context.ts'
 import { decodeRow, prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { equalBytes, toHex } from '../../../src/core/bytes/bytes.ts'
@@ -26,6 +27,16 @@ export class ThinnedKeys {
   /** True if a server has lost a write of this key that at most one other server had. */
   has(key: Key): boolean {
     return this.#thinned.has(toHex(rowKey(keyBytes(key))))
+  }
+
+  /** True if a running server owns this key by its own ring, and has no copy of it. */
+  lacksAtAnOwner(key: Key): boolean {
+    const bytes = keyBytes(key)
+    return this.#cluster.peers.some(peer => {
+      const ring = this.#cluster.peer(peer).ringPeer?.ring()
+      const isOwner = ring?.owners(partitionOfKey(ring, bytes)).includes(peer) === true
+      return isOwner && this.#stored(peer, rowKey(bytes)) === undefined
+    })
   }
 
   readonly becameDurable: NonNullable<ClusterObserver['becameDurable']> = (peer, batch) => {
