@@ -98,8 +98,8 @@ export interface Outcome {
   readonly counts: Readonly<Record<string, number>>
 }
 
-export function runRules(seed: number): Promise<Outcome> {
-  return new RulesRun(seed).play()
+export function runRules(seed: number, { setsClocksRight = true } = {}): Promise<Outcome> {
+  return new RulesRun(seed).play(setsClocksRight)
 }
 
 class RulesRun {
@@ -146,7 +146,7 @@ class RulesRun {
     this.#thinned = new ThinnedKeys(this.#stage.cluster)
   }
 
-  async play(): Promise<Outcome> {
+  async play(setsClocksRight: boolean): Promise<Outcome> {
     const { cluster } = this.#stage
     cluster.observer = {
       becameDurable: this.#thinned.becameDurable,
@@ -167,7 +167,7 @@ class RulesRun {
     await cluster.runUntil(() => !this.#isOperating)
     for (const peer of cluster.peers) {
       cluster.peer(peer).clock.wake()
-      cluster.peer(peer).clock.wallSkewMs = 0
+      if (setsClocksRight) cluster.peer(peer).clock.wallSkewMs = 0
     }
     faults.stop()
     const isDone = (): boolean =>
