@@ -387,12 +387,12 @@ class RulesRun {
   /**
    * An action that was stored and shown stays on the screen: waiting, refused, or as its effect.
    */
-  #watchScreen({ peer, isOver }: Process, actions: Actions): void {
+  #watchScreen({ name, peer, isOver }: Process, actions: Actions): void {
     const counts = countsOf(peer).live()
     const shown = new Set<string>()
     // The last page could not store what it had seen, so this one begins with an older state.
     let isStale = hasDiskFailed(this.#fired.events, peer.peerId)
-    const { clock } = this.#stage.cluster.peer(peer.peerId)
+    const { clock } = this.#stage.cluster.peer(name)
     /** By token, how wrong the device's clock was when the list first had its effect. */
     const skewsMs = new Map<string, number>()
     // After such a jump the device takes its copy for so old that a delete may have been reaped.
