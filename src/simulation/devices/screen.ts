@@ -264,6 +264,9 @@ export class Screen {
       if (excuse !== undefined && isDue) scene.excuse(excuse)
       return excuse !== undefined
     }
+    // An edit that the screen got together with a later one is stored with that one, or not at all.
+    const cameWith = (edit: Edit): readonly Edit[] =>
+      missing.filter(other => other.saw.has(edit) && shown.get(other) === shown.get(edit))
     const lost = missing.filter(
       edit =>
         this.#outlastsLeader(edit) ||
@@ -271,7 +274,7 @@ export class Screen {
           this.#isUnstored(shown.get(edit)) ||
           this.#mayHaveFailedUnheard(edit) ||
           this.#goesWithOwnEdit(edit, missing, shown) ||
-          isExcused(shown.get(edit), [edit], !this.#mayDisappear(edit))
+          isExcused(shown.get(edit), [edit, ...cameWith(edit)], !this.#mayDisappear(edit))
         )
     )
     const copied = back.filter(edit => this.#isSecondCopy(edit))

@@ -1098,5 +1098,12 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     tabs: true,
     found:
       'an entry replaced another while its own row was being written, so the old row stayed, and showed a deleted entry after a reload'
+  },
+  {
+    seed: 8900375,
+    operations: 300,
+    tabs: true,
+    found:
+      'a check did not know that a woken leader shows older edits together with the one that came while it hung'
   }
 ]
