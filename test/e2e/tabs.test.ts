@@ -31,6 +31,11 @@ beforeAll(async () => {
     startBrowser()
   ])
   context = await browser.newContext()
+  await context.addInitScript(`{
+    const request = navigator.locks?.request.bind(navigator.locks)
+    globalThis.endedLocks = new Set()
+    if (request) navigator.locks.request = (name, ...rest) => request(name, ...rest).finally(() => endedLocks.add(name))
+  }`)
   left = await openTab()
   right = await openTab()
 })
@@ -160,6 +165,9 @@ describe('two tabs of one browser', () => {
 
   test('leave their databases to later tabs: a closed tab and a new one are the same peer', async () => {
     const before = await tabPeers()
+    // Once it is connected, a tab looks for unsent writes in the other databases. If that met the
+    // closed tab's, it would hold it for a moment, and the new tab would take a third one.
+    await right.waitForFunction(`endedLocks.has('dynamesh:shop-data')`, undefined, patient)
     await left.close()
     await right.evaluate(() => navigator.locks.request('dynamesh:shop-data', () => undefined))
     left = await openTab()
