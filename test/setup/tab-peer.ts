@@ -240,7 +240,11 @@ export class TabPeer implements TestPeer {
   }
 }
 
-/** Runs in the tab. */
+/**
+ * Runs in the tab, and answers in a task of its own. V8's inspector holds the promise of a call only
+ * weakly, also during the two microtasks between its fulfilment and the answer. If a busy peer runs
+ * in between and causes a garbage collection, the call fails with "Promise was collected".
+ */
 async function call({
   name,
   words
@@ -251,7 +255,15 @@ async function call({
   const functions = Reflect.get(globalThis, 'tabFunctions') as Readonly<
     Record<string, (...given: readonly unknown[]) => unknown>
   >
-  return functions[name]?.(...words)
+  const answer = await functions[name]?.(...words)
+  const { port1, port2 } = new MessageChannel()
+  await new Promise(resolve => {
+    port1.addEventListener('message', resolve)
+    port1.start()
+    port2.postMessage(undefined)
+  })
+  port1.close()
+  return answer
 }
 
 function resultOf<Result>(answer: PlainAnswer<Result>): Result {
