@@ -195,6 +195,9 @@ export class SharedSet {
       await this.#cluster.peer(peer).call(async asked => {
         let shown: Shown = { value: [], from: 'owners' }
         let { replicaId } = asked
+        const { clock } = this.#cluster.peer(peer)
+        /** By element, how wrong the watcher's clock was when the watch first showed it. */
+        const skewsMs = new Map<string, number>()
         for await (const { value = [], from } of watch(asked)) {
           // The owners' answer replaces a kept copy. And an owner that has just lost its disk shows
           // its empty replica, until the other owners have filled it.
@@ -206,7 +209,9 @@ export class SharedSet {
             []
           const inRing = missing.filter(element => !this.#isOnlyAtEvicted(asked, element))
           this.evicted += missing.length - inRing.length
-          if (inRing.length > 0) this.#lostSight(peer, inRing)
+          if (inRing.length > 0) this.#lostSight(peer, inRing, skewsMs)
+          for (const element of value)
+            if (!skewsMs.has(element)) skewsMs.set(element, clock.wallSkewMs)
           shown = { value, from }
           if (this.isDone) return
         }
@@ -218,9 +223,11 @@ export class SharedSet {
     if (!this.isDone) this.#watchSoon(watch)
   }
 
-  #lostSight(peer: PeerId, gone: Elements): void {
+  #lostSight(peer: PeerId, gone: Elements, skewsMs: ReadonlyMap<string, number>): void {
     const cluster = this.#cluster
-    const missing = gone.filter(shown => !this.#isMisdatedAndLacking(peer, shown))
+    const missing = gone.filter(
+      shown => !this.#isMisdatedAndLacking(peer, shown, skewsMs.get(shown))
+    )
     this.misdated += gone.length - missing.length
     const atNoOwner = missing.filter(
       shown => !cluster.owners(this.#keyOf(shown), peer).some(owner => this.#holds(owner, shown))
@@ -251,20 +258,25 @@ export class SharedSet {
   }
 
   /**
-   * A watch dates what it loads from its peer's replica by the coordinator's clock. If an item seems
-   * old by that, the watch believes an owner that lacks it.
+   * A watch believes an owner that lacks an item, if the item seems old. It dates what it loads from
+   * its peer's replica by the coordinator's clock, which may be wrong. It dates what an owner sends
+   * by its own clock, which may have jumped since it showed the item with a skew of `shownSkewMs`.
    */
-  #isMisdatedAndLacking(peer: PeerId, shown: string): boolean {
+  #isMisdatedAndLacking(peer: PeerId, shown: string, shownSkewMs: number | undefined): boolean {
     const cluster = this.#cluster
     const key = this.#keyOf(shown)
-    const [written] = cluster.copy(peer, key)?.siblings ?? []
-    if (!this.#listed.includes(key) || written === undefined) return false
+    if (!this.#listed.includes(key)) return false
     const { clock, ringPeer } = cluster.peer(peer)
-    const isOld = (atMs: number): boolean =>
-      Math.abs(clock.wallMs() - atMs) > (ringPeer?.time.graceMs ?? Infinity) / 2
-    return (
+    const halfGraceMs = (ringPeer?.time.graceMs ?? Infinity) / 2
+    const isOld = (atMs: number): boolean => Math.abs(clock.wallMs() - atMs) > halfGraceMs
+    const [written] = cluster.copy(peer, key)?.siblings ?? []
+    const wasCoordinatorWrong =
+      written !== undefined &&
       isOld(wallTimeMs(written.wallTime)) &&
-      !isOld(this.#addedAt.get(shown)?.get(peer) ?? 0) &&
+      !isOld(this.#addedAt.get(shown)?.get(peer) ?? 0)
+    const hasJumped = Math.abs(clock.wallSkewMs - (shownSkewMs ?? clock.wallSkewMs)) > halfGraceMs
+    return (
+      (wasCoordinatorWrong || hasJumped) &&
       cluster.owners(key, peer).some(owner => cluster.copy(owner, key) === undefined)
     )
   }

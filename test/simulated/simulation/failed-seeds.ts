@@ -1105,5 +1105,10 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     tabs: true,
     found:
       'a check did not know that a woken leader shows older edits together with the one that came while it hung'
+  },
+  {
+    seed: 8900593,
+    operations: 300,
+    found: "excused: the watcher's clock had jumped, and its own replica had missed an item"
   }
 ]
