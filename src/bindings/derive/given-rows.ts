@@ -2,6 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import { kindOf } from '../../support/text.ts'
 import { ownList } from './list-copies.ts'
+import type { DerivedRow } from './types.ts'
 
 export interface SourceName {
   readonly list: string
@@ -9,7 +10,7 @@ export interface SourceName {
 }
 
 export function rowsByGroup<Value>(
-  given: readonly { readonly group?: string | undefined; readonly value: Value }[],
+  given: readonly DerivedRow<Value>[],
   hasGroups: boolean,
   source: () => SourceName
 ): ReadonlyMap<string, Value> {
