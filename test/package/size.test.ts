@@ -24,8 +24,13 @@ test('a client loads nothing that only members need', () => {
   expect(
     having(/src\/protocol\/.*(-server|\/replica|put-coordinator|anti-entropy|key-index)\.ts/)
   ).toEqual([])
+  expect(
+    having(/src\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
+  ).toEqual([])
   expect(having(/libp2p\/(listening|own-addresses|ice|admission\/entrance)\.ts/)).toEqual([])
-  expect(having(/src\/store\/.*\/(import|backup-reader|expiry|gateway|revoking)\.ts/)).toEqual([])
+  expect(
+    having(/src\/store\/.*\/(import|backup-reader|expiry|gateway|revoking|space-reclaimer)\.ts/)
+  ).toEqual([])
 })
 
 test('a client has four scripts, so the engine needs no further connection over HTTP/1.1', () => {

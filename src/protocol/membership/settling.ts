@@ -6,11 +6,10 @@
  * Until it first owns something its incarnation is 0, which keeps it out of all other views
  * (`isPassing`), also over reloads.
  */
-import { nextRun, type MemberRecord } from '../../core/members/member-record.ts'
-import { isGone } from '../../core/members/member-status.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
-import type { Membership, OwnMember } from './membership.ts'
+import type { Membership } from './membership.ts'
 
 /**
  * Time between two checks, and the time in contact after which tabs that cannot be reached are
@@ -29,23 +28,6 @@ export interface SettlingParts {
   readonly membership: Membership
   readonly detector: FailureDetector
   viewsAgreed(): void
-}
-
-/**
- * How a run begins. `last` is the peer's stored record, and `hasOthers` is false for a peer that
- * founds a cluster.
- */
-export function startOfRun(
-  last: MemberRecord | undefined,
-  { weight, durable, settleMs }: SettlingOptions & { readonly durable: boolean },
-  hasOthers: boolean
-): Pick<OwnMember, 'incarnation' | 'sequence' | 'weight'> {
-  const { incarnation, sequence } = nextRun(last)
-  const wasOwner = last !== undefined && last.weight > 0 && !isGone(last.status)
-  const first = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
-  const isUnlisted =
-    first === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)
-  return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: first }
 }
 
 export class Settling extends Machine<SettlingParts> {

@@ -78,6 +78,7 @@ export interface ReplicaOperationsParts {
   readonly self: PeerId
   readonly gate: { readonly isClient: boolean; isMember(peer: PeerId): boolean }
   readonly reserves: Reserves
+  readonly heldSiblingsMax: number
   readonly equivocations: Equivocations
   /** Makes further replica ids. */
   readonly random: Prng
@@ -201,7 +202,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
         name: toMapKey(key),
         used,
         more,
-        max: reserves.siblingsMax
+        max: this.parts.heldSiblingsMax
       })
     )
       return 'too-many-siblings'

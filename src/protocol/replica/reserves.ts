@@ -8,7 +8,7 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import { heldSiblingsMax, readBytesMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
+import { readBytesMax, reservedShare, reserveUsersMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { Machine } from '../machine/io.ts'
@@ -43,21 +43,17 @@ const origins = {
   handoff: 'in a handoff'
 } as const
 
-export class Reserves extends Machine<{ readonly self: PeerId; readonly witness: Witness }> {
-  /** The simulator lowers it, so that a flood reaches it cheaply. */
-  siblingsMax: number = heldSiblingsMax
+interface ReservesParts {
+  readonly self: PeerId
+  readonly witness: Witness
+  mayHaveRefused(siblings: number): boolean
+}
+
+export class Reserves extends Machine<ReservesParts> {
   /** What each peer has taken of each reserve. */
   readonly #taken = new RecentMap<string, number>(reserveUsersMax)
   /** By client and key, the offline write that was last let past the limits of a put. */
   readonly #excess = new RecentMap<string, RequestId>(reserveUsersMax)
-
-  /**
-   * True for so many siblings that a copy may have refused further ones, which a reader would then
-   * miss.
-   */
-  mayHaveRefused(siblings: number): boolean {
-    return siblings > this.siblingsMax / 2
-  }
 
   /**
    * True if a client's offline write may leave `record`, although a put may not. Any number of
@@ -69,7 +65,7 @@ export class Reserves extends Machine<{ readonly self: PeerId; readonly witness:
     const earlier = this.#excess.get(user)
     if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier))
       return false
-    if (this.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax)
+    if (this.parts.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax)
       return false
     this.#excess.set(user, request)
     return true

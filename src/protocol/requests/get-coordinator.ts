@@ -126,7 +126,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const isUnfinished = ofQuorum !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
-    const isPart = !isAll || this.parts.reserves.mayHaveRefused(siblings.length)
+    const isPart = !isAll || this.parts.mayHaveRefused(siblings.length)
     const status = isUnfinished
       ? 'unfinished'
       : ofQuorum === 'ok' && isPart

@@ -20,9 +20,10 @@ import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
 import type { RequestParts } from './quorum-request.ts'
 
 export interface PutRequestParts extends RequestParts {
-  readonly member: { readonly coordinator: PutCoordinator } | undefined
+  readonly member:
+    | { readonly coordinator: PutCoordinator; readonly settling: { readonly isUnderWay: boolean } }
+    | undefined
   readonly wireVersions: WireVersions
-  readonly settling: { readonly isUnderWay: boolean }
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
@@ -155,7 +156,7 @@ export class PutRequest extends Machine<PutRequestParts> {
       return other
     // A settling device is in no preference list, and must still take writes while it is offline.
     const isLastResort =
-      this.parts.settling.isUnderWay && this.put.sloppy && !this.#tried.has(routing.self)
+      member?.settling.isUnderWay === true && this.put.sloppy && !this.#tried.has(routing.self)
     const preferred =
       this.put.order?.via ??
       affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ??

@@ -31,7 +31,7 @@ export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
   readonly partBytesMax: number
   readonly member: { readonly spares: { release(peer: PeerId): void } } | undefined
-  readonly reserves: { mayHaveRefused(siblings: number): boolean }
+  mayHaveRefused(siblings: number): boolean
   readonly witness: Witness
   readonly equivocations: Equivocations
   readonly reads: {

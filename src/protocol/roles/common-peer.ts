@@ -8,7 +8,7 @@
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { partBytesMaxDefault } from '../../core/limits.ts'
+import { heldSiblingsMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -19,7 +19,6 @@ import { Gate, type GateParts } from '../access/gate.ts'
 import { Revocations, type RevocationsOptions } from '../access/revocations.ts'
 import { DamagedRows, type DamagedRowsParts } from '../anti-entropy/damaged-rows.ts'
 import { Followers } from '../feed/followers.ts'
-import { AdmissionControl } from '../machine/admission-control.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Io } from '../machine/io.ts'
 import { Witness } from '../machine/witness.ts'
@@ -37,13 +36,11 @@ import { Recognition } from '../membership/recognition.ts'
 import type { Rings } from '../membership/rings.ts'
 import { Rpc } from '../membership/rpc.ts'
 import { ServerClocks } from '../membership/server-clocks.ts'
-import { Settling } from '../membership/settling.ts'
 import type { StoredSums } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
 import { Rooms } from '../presence/rooms.ts'
 import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
-import { Reserves } from '../replica/reserves.ts'
 import { Affinity } from '../requests/affinity.ts'
 import { OpenReads } from '../requests/open-reads.ts'
 import { PutRequest, type PutRequestParts } from '../requests/put-request.ts'
@@ -133,10 +130,10 @@ export abstract class CommonPeer implements Routing {
   readonly fixedRows: readonly BatchOperation[]
   /** Bytes of values in one part of a record. */
   readonly partBytesMax: number
+  /** The simulator lowers it, so that a flood reaches it cheaply. */
+  heldSiblingsMax: number = heldSiblingsMax
   readonly witness: Witness
-  readonly reserves: Reserves
   readonly equivocations: Equivocations
-  readonly admission: AdmissionControl
   readonly gate: Gate
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
@@ -148,7 +145,6 @@ export abstract class CommonPeer implements Routing {
   readonly membership: Membership
   readonly clientViews: ClientViews
   readonly recognition: Recognition
-  readonly settling: Settling
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly affinity: Affinity | undefined
   readonly reads: OpenReads
@@ -168,9 +164,7 @@ export abstract class CommonPeer implements Routing {
     this.fixedRows = options.fixedRows ?? []
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
     this.witness = new Witness(this)
-    this.reserves = new Reserves(this)
     this.equivocations = new Equivocations(this)
-    this.admission = new AdmissionControl(this)
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
     this.cutoffs = new Cutoffs(this, options)
@@ -182,7 +176,6 @@ export abstract class CommonPeer implements Routing {
     this.membership = new Membership(this, options)
     this.clientViews = new ClientViews(this)
     this.recognition = new Recognition(this)
-    this.settling = new Settling(this, options.settling)
     this.affinity = own.durable ? undefined : new Affinity()
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)
@@ -336,8 +329,6 @@ export abstract class CommonPeer implements Routing {
       this.reviewFeeds()
     }
     for (const peer of hopeful) this.detector.trust(peer)
-    this.clientViews.changed()
-    this.settling.check()
   }
 
   protected peerReachable(peer: PeerId): void {
@@ -402,6 +393,14 @@ export abstract class CommonPeer implements Routing {
 
   isLeaving(): boolean {
     return this.status === 'leaving'
+  }
+
+  /**
+   * True for so many siblings that a copy may have refused further ones, which a reader would then
+   * miss.
+   */
+  mayHaveRefused(siblings: number): boolean {
+    return siblings > this.heldSiblingsMax / 2
   }
 
   isClosed(): boolean {

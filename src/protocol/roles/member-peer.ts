@@ -23,7 +23,10 @@ import { receiveHandoff } from '../handoff/receiver.ts'
 import { Sender } from '../handoff/sender.ts'
 import { Transfer } from '../handoff/transfer.ts'
 import type { Inspector } from '../inspection/inspector.ts'
+import { AdmissionControl } from '../machine/admission-control.ts'
 import { spawn } from '../machine/task.ts'
+import { ClientNews } from '../membership/client-news.ts'
+import { Settling } from '../membership/settling.ts'
 import { ComparisonServer } from '../partition/comparison-server.ts'
 import { Comparisons } from '../partition/comparison.ts'
 import { KeyIndex } from '../partition/key-index.ts'
@@ -33,6 +36,7 @@ import { Graves } from '../replica/graves.ts'
 import { ReapedKeys } from '../replica/reaped-keys.ts'
 import { ReplicaOperations } from '../replica/replica-operation.ts'
 import { Replica } from '../replica/replica.ts'
+import { Reserves } from '../replica/reserves.ts'
 import { ValueReader } from '../replica/value-reader.ts'
 import { PutCoordinator } from '../requests/put-coordinator.ts'
 import { RangeServer } from '../requests/range-server.ts'
@@ -51,6 +55,9 @@ import {
 export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
   readonly quotas: Quotas = new Quotas(this)
+  readonly reserves: Reserves = new Reserves(this)
+  readonly admission: AdmissionControl = new AdmissionControl(this)
+  readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
   readonly comparisonServer: ComparisonServer
@@ -77,6 +84,7 @@ export class MemberPeer extends CommonPeer {
   readonly damagedCopies: DamagedCopies
   /** Set by platforms that serve operators. */
   inspector: Inspector | undefined
+  readonly #clientNews: ClientNews = new ClientNews(this)
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
@@ -86,6 +94,7 @@ export class MemberPeer extends CommonPeer {
   constructor(options: RingPeerOptions) {
     super(options)
     const { own } = options
+    this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
     this.comparisonServer = new ComparisonServer(this)
@@ -216,6 +225,12 @@ export class MemberPeer extends CommonPeer {
   override reachabilityChanged(peer: PeerId, reachable: boolean): void {
     super.reachabilityChanged(peer, reachable)
     this.hints.pump()
+  }
+
+  override membersChanged(peers: readonly PeerId[]): void {
+    super.membersChanged(peers)
+    this.#clientNews.changed()
+    this.settling.check()
   }
 
   protected override peerReachable(peer: PeerId): void {

@@ -331,7 +331,8 @@ export class Cluster {
       !this.running().some(
         ({ ringPeer }) =>
           ringPeer !== undefined &&
-          (ringPeer.settling.isUnderWay || ringPeer.member?.spares.isHolding === true)
+          (ringPeer.member?.settling.isUnderWay === true ||
+            ringPeer.member?.spares.isHolding === true)
       ) && this.#isAtRest()
     )
   }

@@ -192,8 +192,8 @@ export class PeerRun {
       hides: this.#host.parts.hides,
       starts: ringPeer => {
         this.ringPeer = ringPeer
-        ringPeer.reserves.siblingsMax =
-          this.#host.parts.profile.heldSiblingsMax ?? ringPeer.reserves.siblingsMax
+        ringPeer.heldSiblingsMax =
+          this.#host.parts.profile.heldSiblingsMax ?? ringPeer.heldSiblingsMax
         if (ringPeer.member === undefined) return
         ringPeer.hints.bytesMax = this.#host.parts.profile.hintBytesMax ?? ringPeer.hints.bytesMax
         ringPeer.graves.bytesMax =

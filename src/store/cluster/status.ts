@@ -1,5 +1,6 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
 import { compareBytes } from '../../core/bytes/bytes.ts'
+import { backgroundRecordsPerSecondMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import {
@@ -65,10 +66,10 @@ export function statusOf(
     ringDigest: ringPeer.ring().digest,
     warnings: ringPeer.ring().warnings,
     moves: ringPeer.member?.moves.progress ?? noMoves,
-    backgroundRecordsPerSecond: ringPeer.admission.recordsPerSecond,
+    backgroundRecordsPerSecond: backgroundRate(ringPeer),
     members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
     misconduct: ringPeer.witness.reports.map(misconductOf),
-    settling: ringPeer.settling.isUnderWay,
+    settling: ringPeer.member?.settling.isUnderWay ?? false,
     startedEmpty,
     networkCut
   }
@@ -103,8 +104,13 @@ export function servingRingOf({ ringPeer }: Run): Ring {
   return ringPeer.rings().serving
 }
 
+/** A client has no background work, so nothing holds that work back. */
+function backgroundRate({ member }: Run['ringPeer']): number {
+  return member?.admission.recordsPerSecond ?? backgroundRecordsPerSecondMax
+}
+
 export function metricsOf({ metrics, ringPeer }: Run): Readonly<Record<string, number>> {
-  metrics.gauge('background.recordsPerSecond', ringPeer.admission.recordsPerSecond)
+  metrics.gauge('background.recordsPerSecond', backgroundRate(ringPeer))
   return metrics.snapshot()
 }
 

@@ -12,7 +12,7 @@ import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../co
 import type { Identity } from '../../ports/identity.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
-import { startOfRun } from '../../protocol/membership/settling.ts'
+import { startOfRun } from '../../protocol/membership/start-of-run.ts'
 import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'

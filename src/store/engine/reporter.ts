@@ -29,8 +29,8 @@ export interface Describer {
 
 interface Audience {
   readonly watchers: Watchers
-  readonly reclaimer: SpaceReclaimer
-  /** A client has none. */
+  /** A client has neither of these two. */
+  readonly reclaimer: SpaceReclaimer | undefined
   readonly expiry: Expiry | undefined
   /** Whoever keeps copies beside the replica. */
   readonly copies: { replicaStored(change: Extract<ProtocolEvent, { type: 'key-changed' }>): void }
@@ -95,7 +95,7 @@ export function reporter(
         expiry?.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':
-        reclaimer.dropped()
+        reclaimer?.dropped()
         return keyChanged(event.key)
       case 'watched-changed':
         return tellWatchers(event.name)

@@ -6,6 +6,7 @@ import { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import { evict } from '../cluster/eviction.ts'
 import { expireTickets, revoke } from '../cluster/revoking.ts'
 import { importBackup } from '../device/import.ts'
+import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import { Expiry } from '../engine/expiry.ts'
 import { memberRole } from '../engine/forwarding/member-role.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -13,6 +14,7 @@ import type { Platform } from '../runtime/platform.ts'
 export const memberCode = {
   MemberPeer,
   Expiry,
+  SpaceReclaimer,
   memberRole,
   importBackup,
   evict,

@@ -39,7 +39,6 @@ import type { MemberCode, PeerPlatform } from './member-code.ts'
 import { Reads } from '../requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
 import { sparingLogger } from '../runtime/sparing-logger.ts'
-import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import {
   forgetCluster,
   hasCopies,
@@ -277,9 +276,9 @@ async function startOn(
     inFlightMax: platform.defaults.inFlightMax,
     abandon: call => protocol.abandon(call)
   })
-  const reclaimer = new SpaceReclaimer(storage, platform.clock, () =>
-    metrics.count('storage.reclaimed')
-  )
+  const reclaimer =
+    memberCode &&
+    new memberCode.SpaceReclaimer(storage, platform.clock, () => metrics.count('storage.reclaimed'))
   const kept = new KeptCopies(storage, platform.clock, keptBound(platform, options))
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
@@ -387,9 +386,10 @@ async function startOn(
   return {
     run: {
       ...parts,
-      seal: hasAuthority
-        ? contextSeal(cluster, tickets?.held?.contextKey)
-        : sealOf(cluster, issuers)
+      seal:
+        tickets === undefined
+          ? sealOf(cluster, issuers)
+          : contextSeal(cluster, tickets.held?.contextKey)
     },
     view,
     outbox,
@@ -400,7 +400,7 @@ async function startOn(
     release: () => {
       connectivity.stop()
       kept.firstScan.release()
-      reclaimer.stop()
+      reclaimer?.stop()
       tickets?.stop()
       expiry?.stop()
     },

@@ -492,7 +492,7 @@ describe('6.5 Balancing background vs. foreground tasks', () => {
     async () => {
       const cluster = await loadedCluster()
       const rate = (peer: PeerId): number =>
-        cluster.peer(peer).ringPeer?.admission.recordsPerSecond ?? Number.NaN
+        cluster.peer(peer).ringPeer?.member?.admission.recordsPerSecond ?? Number.NaN
       const atWork = async (rounds: number): Promise<void> => {
         for (let round = 0; round < rounds; round++) {
           for (const peer of [ada, ben, cyd, dee])

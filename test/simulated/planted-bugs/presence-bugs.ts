@@ -106,7 +106,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'clients-told-once',
     breaks: 'a client that misses one message has an old ring for a minute',
-    file: 'protocol/membership/client-views.ts',
+    file: 'protocol/membership/client-news.ts',
     find: 'const tellings = 3',
     replace: 'const tellings = 1',
     foundBy: 'simulated/scenarios/client-traffic.test.ts'

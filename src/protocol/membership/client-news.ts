@@ -1,0 +1,40 @@
+/**
+ * Keeps the views of clients current at little cost. Clients are many, and take no part in gossip.
+ * A member sends its clients the digest of its view when that has changed, and each asks for what
+ * it lacks.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { MembershipView } from '../../core/members/membership-view.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { viewDigest } from './view-exchange.ts'
+
+/** The least time between two digests to the clients. */
+const newsEveryMs = 1000
+/** How often the same digest is sent, because a message may get lost. */
+const tellings = 3
+
+interface ClientNewsParts {
+  readonly gate: { readonly clients: ReadonlyMap<PeerId, unknown> }
+  readonly membership: { readonly shared: MembershipView }
+}
+
+export class ClientNews extends Machine<ClientNewsParts> {
+  readonly #timer = new Timer(this.io, () => this.#tell())
+  #toldMs = Number.NEGATIVE_INFINITY
+  #tellingsLeft = 0
+
+  /** This peer's view has changed. */
+  changed(): void {
+    if (this.parts.gate.clients.size === 0) return
+    this.#tellingsLeft = tellings
+    this.#timer.by(Math.max(this.nowMs, this.#toldMs + newsEveryMs))
+  }
+
+  #tell(): void {
+    const { gate, membership } = this.parts
+    const digest = viewDigest(membership.shared)
+    for (const client of gate.clients.keys()) this.io.send(client, digest)
+    this.#toldMs = this.nowMs
+    if (--this.#tellingsLeft > 0) this.#timer.after(newsEveryMs)
+  }
+}
