@@ -179,11 +179,13 @@ export class Callers {
   /** Of the thousands of callers of a batch, the next check answers those that one step cannot. */
   answerAllDue(): void {
     let answered = 0
+    // Once for all callers: reading the clock costs more than the rest of a check.
+    const nowMs = this.#parts.clock.monotonicMs()
     for (const [number, callers] of [...this.#byEntry]) {
       if (answered === 2 * writesPerStep) return
       const own = callers.filter(({ entry, isAnswered }) => entry.number === number && !isAnswered)
       try {
-        for (const caller of own) this.#answerIfDue(caller)
+        for (const caller of own) this.#answerIfDue(caller, nowMs)
       } catch (error) {
         return this.#invariants.rethrowUnlessBroken(error)
       }
@@ -213,15 +215,15 @@ export class Callers {
     })
   }
 
-  #answerIfDue(caller: Caller): void {
+  #answerIfDue(caller: Caller, nowMs = this.#parts.clock.monotonicMs()): void {
     if (caller.isAnswered) return
-    const { clock, connectivity } = this.#parts
+    const { connectivity } = this.#parts
     const { row, options, connectionWaitMs } = caller
-    const waitedMs = clock.monotonicMs() - caller.sinceMs
+    const waitedMs = nowMs - caller.sinceMs
     if (row === 'pending') {
       // A caller that names its time means all of it, however well the disk is doing.
       const progressMs = options.named.includes('timeoutMs') ? -Infinity : this.#hooks.progressMs()
-      return Math.min(waitedMs, clock.monotonicMs() - progressMs) < options.timeoutMs
+      return Math.min(waitedMs, nowMs - progressMs) < options.timeoutMs
         ? undefined
         : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
     }
