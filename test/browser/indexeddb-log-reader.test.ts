@@ -184,3 +184,20 @@ test('the engine takes nothing from a database that was replaced by one of the s
   await write(200, 'eggs')
   expect(await readByEngine()).toBe('eggs')
 })
+
+test('a commit of neighbouring keys makes no request for each, also from a cached page on', async () => {
+  await write(3000, 'm'.repeat(1000))
+  const storage = await openEngine()
+  await storage.read([bytesOf(numbered(500))])
+  const gets = vi.spyOn(IDBObjectStore.prototype, 'get')
+  // Every other key is new.
+  const keys = Array.from(
+    { length: 1000 },
+    (_, at) => numbered(500 + (at >> 1)) + '+'.repeat(at % 2)
+  )
+  await storage.write(keys.map(key => put(key, 'tea')))
+  expect(gets.mock.calls.length).toBeLessThan(keys.length / 10)
+  const rows = await scanned(storage, { prefix: new Uint8Array() })
+  expect([rows.length, storage.status().bytes]).toEqual([3500, rows.flat().join('').length])
+  await storage.close()
+})

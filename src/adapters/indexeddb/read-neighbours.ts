@@ -1,7 +1,7 @@
 /**
  * Reads the rows that a commit is about to replace. A page of a feed or a batch has hundreds of
- * keys that lie side by side, and mostly have no row yet. One stretch of a scan answers for all of
- * them, where a read makes a request for each.
+ * keys that lie side by side, and mostly have no row yet. A few stretches of a scan answer for all
+ * of them, where a read makes a request for each.
  *
  * It takes several transactions, so nothing may be committed meanwhile.
  */
@@ -11,8 +11,13 @@ import type { Stretch, Wanted } from './stretches.ts'
 
 /** Fewer keys are read one by one. */
 const neighboursMin = 32
-/** Pages that a stretch may bring. Keys that are spread wider are read one by one, too. */
+/** Pages that a stretch may bring. */
 const records = 4
+/**
+ * After so many stretches that answer fewer keys, the keys count as spread wide, and the others are
+ * read one by one. One such stretch shows nothing: it ends early if it begins in a cached page.
+ */
+const poorStretchesMax = 2
 
 interface Rows {
   read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>
@@ -28,13 +33,20 @@ export async function readNeighbours(
   const found = new Map<string, Uint8Array | undefined>()
   // The first byte of a key says what kind of row it is.
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
-    const run = texts.filter(text => text.slice(0, 1) === kind).sort()
-    if (run.length < neighboursMin) continue
-    const [from, before] = [keyBytes(run[0] as string), keyBytes(after(run.at(-1) as string))]
-    const stretch = await rows.stretch({ range: { prefix: keyBytes(kind), from, before }, records })
-    const reached = stretch.rest?.after && keyText(stretch.rest.after)
-    for (const text of run) if (reached === undefined || text <= reached) found.set(text, undefined)
-    for (const [key, row] of stretch.rows) found.set(keyText(key), row)
+    let run = texts.filter(text => text.slice(0, 1) === kind).sort()
+    for (let poor = 0; run.length >= neighboursMin && poor < poorStretchesMax;) {
+      const [from, before] = [keyBytes(run[0] as string), keyBytes(after(run.at(-1) as string))]
+      const stretch = await rows.stretch({
+        range: { prefix: keyBytes(kind), from, before },
+        records
+      })
+      const reached = stretch.rest?.after && keyText(stretch.rest.after)
+      const answered = run.filter(text => reached === undefined || text <= reached)
+      for (const text of answered) found.set(text, undefined)
+      for (const [key, row] of stretch.rows) found.set(keyText(key), row)
+      if (answered.length < neighboursMin) poor += 1
+      run = run.slice(answered.length)
+    }
   }
   const others = texts.filter(text => !found.has(text))
   const otherRows = await rows.read(others.map(keyBytes))
