@@ -543,6 +543,8 @@ class RulesRun {
       // A `send` that has not resolved has promised no place.
       const places = own.filter(({ isStored }) => isStored).map(({ earlier }) => earlier)
       const isInOrder = places.every((place, at) => place > (places[at - 1] ?? -1))
+      // `decide` has read the places from this entry.
+      keys = [...keys, ['totals', user]]
       expect(isChanged || isInOrder, `OUT OF ORDER: ${user}: ${places.join()}`)
     }
     for (const thing of new Set([...this.#sent.values()].flatMap(sent => sent.thing ?? []))) {
