@@ -50,6 +50,10 @@ export class ReadLists {
   readonly #messages: ChatMessage[] = []
   /** The other browsers that each device has asked for the chat's feed, and when it last did. */
   readonly #sources = new Map<PeerId, Map<PeerId, number>>()
+  /** By reader and id, each request for a range of the chat, and what a browser's reply lacked. */
+  readonly #ranges = new Map<string, readonly ChatMessage[]>()
+  /** When a reader had a browser's reply that lacked messages, and still had to ask further. */
+  readonly #unanswered: { reader: PeerId; atMs: number; lacked: readonly ChatMessage[] }[] = []
   #servers: readonly PeerId[] = []
 
   constructor(scene: Scene, random: Prng) {
@@ -116,6 +120,26 @@ export class ReadLists {
     this.#sources.set(reader, sources.set(owner, this.#scene.nowMs))
   }
 
+  /**
+   * A browser's reply and one server's make a quorum. So a reader that asks further after a
+   * browser's reply has had no reply from a server.
+   */
+  noteRangeAsked(reader: PeerId, id: number): void {
+    const lacked = this.#ranges.get(`${reader}/${id}`) ?? []
+    this.#ranges.set(`${reader}/${id}`, lacked)
+    if (lacked.length > 0) this.#unanswered.push({ reader, atMs: this.#scene.nowMs, lacked })
+  }
+
+  noteRangeServed(reader: PeerId, id: number, owner: PeerId): void {
+    if (owner === reader || this.#servers.includes(owner) || !this.#ranges.has(`${reader}/${id}`))
+      return
+    const { cluster } = this.#scene
+    const lacked = this.#messages.filter(
+      message => !cluster.copy(owner, `notes:chat/${message.id}`)
+    )
+    this.#ranges.set(`${reader}/${id}`, lacked)
+  }
+
   /** A read of several pages may miss a message that was written after it began. */
   judge(
     { device, tab }: Author,
@@ -137,8 +161,13 @@ export class ReadLists {
       ({ id, spreadAtMs }) => spreadAtMs < owedBeforeMs && isInRange(id) && !shown.has(id)
     )
     this.#scene.count(`whole from ${from}`)
-    const hole = holes.find(message => !this.#wasLostBySource(device, message))
-    if (hole === undefined && holes.length > 0) this.#scene.excuse('restoredOwner')
+    const wasMissed = (message: ChatMessage): boolean =>
+      this.#unanswered.some(
+        ({ reader, atMs, lacked }) =>
+          reader === device && atMs >= beganAtMs && lacked.includes(message)
+      )
+    const hole = holes.find(each => !this.#wasLostBySource(device, each) && !wasMissed(each))
+    if (hole === undefined && holes.length > 0) this.#scene.excuse('staleOwner')
     if (hole !== undefined)
       this.#scene.found(
         'HOLE',

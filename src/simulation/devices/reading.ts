@@ -73,6 +73,10 @@ export class Reading {
 
   /** A device asks for a page of the manual only when the page before it is on its disk. */
   sent(from: PeerId, to: PeerId, message: Message): void {
+    if (message.type === 'fetch-range' && toMapKey(message.list).includes('chat'))
+      this.#lists.noteRangeAsked(from, message.id)
+    if (message.type === 'fetched-range' && message.status === 'ok')
+      this.#lists.noteRangeServed(to, message.id, from)
     if (message.type !== 'follow-list') return
     if (toMapKey(message.list).includes('chat')) this.#lists.noteSource(from, to)
     if (message.task !== 'read') return

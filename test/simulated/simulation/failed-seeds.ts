@@ -1110,5 +1110,12 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 8900593,
     operations: 300,
     found: "excused: the watcher's clock had jumped, and its own replica had missed an item"
+  },
+  {
+    seed: 9000484,
+    operations: 300,
+    tabs: true,
+    found:
+      'excused: a browser had missed a write, and the replies of both servers to its reader were lost'
   }
 ]
