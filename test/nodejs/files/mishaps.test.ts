@@ -35,12 +35,17 @@ test.each(['the server', 'the token'])('an upload begins again if %s never answe
   const hang = (): Promise<never> => new Promise(() => hanging.resolve())
   state.before = (request, _response, next) =>
     isSilent && request.method === 'PUT' ? request.resume().on('end', () => void hang()) : next()
-  const headers = async () => (isSilent && what === 'the token' ? hang() : { 'x-user': 'ada' })
+  let hasBegunAgain = false
+  const headers = async () => {
+    hasBegunAgain = !isSilent
+    return isSilent && what === 'the token' ? hang() : { 'x-user': 'ada' }
+  }
   const ada = await open('ada', { headers })
   await ada.add('board:1', blobOf(10))
   await hanging.promise
   isSilent = false
-  await until(() => vi.advanceTimersByTime(10_000) && stored().some(path => path.includes('board')))
+  // Time must not race on during the second attempt, or a slow machine would be taken for silent.
+  await until(() => hasBegunAgain || !vi.advanceTimersByTime(10_000))
   await sent(ada)
   expect(stored()).toHaveLength(1)
 })
