@@ -133,10 +133,7 @@ export class ReadLists {
   noteRangeServed(reader: PeerId, id: number, owner: PeerId): void {
     if (owner === reader || this.#servers.includes(owner) || !this.#ranges.has(`${reader}/${id}`))
       return
-    const { cluster } = this.#scene
-    const lacked = this.#messages.filter(
-      message => !cluster.copy(owner, `notes:chat/${message.id}`)
-    )
+    const lacked = this.#messages.filter(message => !this.#holds(owner, message))
     this.#ranges.set(`${reader}/${id}`, lacked)
   }
 
@@ -195,9 +192,12 @@ export class ReadLists {
   }
 
   #noteSpread(message: ChatMessage): void {
-    const { cluster } = this.#scene
-    if (this.#servers.every(server => cluster.copy(server, `notes:chat/${message.id}`)))
+    if (this.#servers.every(server => this.#holds(server, message)))
       message.spreadAtMs = this.#scene.nowMs
+  }
+
+  #holds(peer: PeerId, { id }: ChatMessage): boolean {
+    return this.#scene.cluster.copy(peer, `notes:chat/${id}`) !== undefined
   }
 
   #newMessage(): ChatMessage {

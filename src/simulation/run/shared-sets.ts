@@ -42,7 +42,7 @@ export interface SharedSetProfile {
 
 export class SharedSet {
   /** How often a watch took back an element that was never acknowledged, and that no owner had. */
-  excused = 0
+  unacknowledged = 0
   /** How often it took back an item that an owner lacked, and that a wrong clock had dated. */
   misdated = 0
   /** How often it took back an element that only evicted members had. */
@@ -110,7 +110,7 @@ export class SharedSet {
       const lost = taken.filter(
         element => this.#acknowledged.has(element) || !atNoOwner.includes(element)
       )
-      this.excused += taken.length - lost.length
+      this.unacknowledged += taken.length - lost.length
       if (lost.length > 0)
         this.#found(
           `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ` +

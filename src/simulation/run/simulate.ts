@@ -28,6 +28,7 @@ import { PartingChecks } from '../checks/parting-checks.ts'
 import { oversized } from '../checks/message-checks.ts'
 import { quietProblems } from '../checks/quiet-checks.ts'
 import { replayFlags } from './replay.ts'
+import { ringExcuses } from './ring-excuses.ts'
 import { drawRun, type RunProfile } from './run-profile.ts'
 import { SafetyChecks } from '../checks/safety-checks.ts'
 import { ShownChecks } from '../checks/shown-checks.ts'
@@ -230,10 +231,10 @@ class Simulation {
 
   #excuses(): Record<string, number> {
     const counts = [
-      ['a peer hands a deleted key over, and is then cut off', this.#shown?.excused ?? 0],
-      ['a write reaches no owner, and its only holder goes', this.#set.excused],
-      ['a wrong clock dates a write, and an owner misses it', this.#set.misdated],
-      ['all holders of a write are cut off, and an operator evicts them', this.#set.evicted]
+      [ringExcuses.handedOver, this.#shown?.excused ?? 0],
+      [ringExcuses.unacknowledged, this.#set.unacknowledged],
+      [ringExcuses.misdated, this.#set.misdated],
+      [ringExcuses.evicted, this.#set.evicted]
     ] as const
     return Object.fromEntries(
       counts

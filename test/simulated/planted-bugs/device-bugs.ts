@@ -4,39 +4,18 @@
  * that many seeds find them.
  */
 import type { PlantedBug } from './planted-bugs.ts'
-import { viewBugs } from './view-bugs.ts'
+import { lineOf } from './view-bugs.ts'
 
 const editor = 'store/collections/editor.ts'
 const openCalls = 'store/tabs/open-calls.ts'
 
-/** The change of a bug that has a test of its own, and that users must notice too. */
-function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
-  const { file, find, replace } = viewBugs.find(bug => bug.name === name) as PlantedBug
-  return { file, find, replace }
-}
-
 const ofDevices: readonly PlantedBug[] = [
-  // It does after any change of the ring what the checks excuse after a lost disk.
-  {
-    name: 'lost-browser-blocks-reads',
-    breaks: 'a new owner waits for a browser that has gone, although a server has handed over',
-    file: 'protocol/handoff/gaps.ts',
-    find: 'given === undefined || routing.isReachable(peer) || !isSpare(peer)',
-    replace: 'given !== null || routing.isReachable(peer) || !isSpare(peer)',
-    foundBy: 'simulated/scenarios/first-read.test.ts'
-  },
   {
     name: 'window-with-a-hole',
     breaks: 'a window calls whatever the disk has of its range whole',
     file: 'store/watch/range-window.ts',
     find: 'isCovered(watched.complete, visibleSpan) ||',
     replace: 'isCovered(watched.loaded, visibleSpan) ||',
-    check: 'HOLE'
-  },
-  {
-    name: 'range-with-a-hole',
-    breaks: 'offline, a range with a hole before its newest item is called whole',
-    ...lineOf('new-item-outdates-nothing'),
     check: 'HOLE'
   },
   {
@@ -76,14 +55,6 @@ const ofDevices: readonly PlantedBug[] = [
     find: 'covered = request.force && !',
     replace: 'covered = !request.force && !',
     check: 'UNDELETED'
-  },
-  {
-    name: 'spare-copy-needs-no-heir',
-    breaks: 'a device gives up the spare copy of a write that nobody has replaced',
-    file: 'store/outbox/delivered-writes.ts',
-    find: 'if (record.siblings.some(({ request }) => request === entry.request)) {',
-    replace: 'if (wasRepetition && record.siblings.some(each => each.request === entry.request)) {',
-    foundBy: 'simulated/simulation/restored-server.test.ts'
   },
   {
     name: 'edit-waits-for-owners',
@@ -134,40 +105,6 @@ const ofDevices: readonly PlantedBug[] = [
 ]
 
 const ofTabs: readonly PlantedBug[] = [
-  // Each of these four does to everybody what the checks excuse after two faults.
-  {
-    name: 'next-leader-has-no-copies',
-    breaks: 'what a feed has brought leaves the screen when another tab takes over',
-    file: 'store/watch/list-follower.ts',
-    find: 'confirmed.siblings.length > 0 || view.kept.has(key)',
-    replace: 'confirmed.siblings.length < 0',
-    check: 'BACKWARDS'
-  },
-  {
-    name: 'new-value-revives-late-edit',
-    breaks: 'any new value brings back a late edit of the one that has expired',
-    file: 'core/versions/overdue.ts',
-    find: 'isAlive(other) && renews(other, sibling)',
-    replace: 'isAlive(other)',
-    check: 'OVERDUE'
-  },
-  {
-    name: 'put-leaves-a-conflict',
-    breaks: 'the value that any put has hidden comes back beside it',
-    file: editor,
-    find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, change.isPut ? siblings : stale)',
-    check: 'UNDELETED'
-  },
-  {
-    name: 'failed-edit-takes-its-entry',
-    breaks: "any edit that fails takes other users' edits off the screen with it",
-    file: 'store/mirror/edits.ts',
-    find: 'const failed = new Set<PendingEdit | undefined>([edit])',
-    replace:
-      'const failed = new Set<PendingEdit | undefined>([edit]); for (const [mirror, name] of this.#mirrorsOf(edit.key)) mirror.items.set(name, undefined)',
-    check: 'BACKWARDS'
-  },
   {
     name: 'named-expiry-cuts-merged-value',
     breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',

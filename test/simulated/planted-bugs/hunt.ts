@@ -3,7 +3,7 @@
  * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
  * exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|day]
+ *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|day|rules] [FAULT …]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -16,8 +16,8 @@ export interface HuntMessage {
   readonly problems: readonly string[]
 }
 
-/** What is simulated: callers of plain keys, users' devices, devices with tabs, or a whole day. */
-export type RunKind = 'keys' | 'devices' | 'tabs' | 'day'
+/** What is simulated: callers of plain keys, devices, devices with tabs, a whole day, or rules. */
+export type RunKind = 'keys' | 'devices' | 'tabs' | 'day' | 'rules'
 
 /** Client calls in a run. */
 const operations = 300
@@ -27,11 +27,13 @@ type Simulate = (options: {
   readonly operations: number
   readonly devices: boolean
   readonly tabs: boolean
+  readonly faults?: readonly string[]
 }) => Promise<{ readonly problems: readonly string[] }>
 
-type RunDay = (seed: number) => ReturnType<Simulate>
+type RunSeed = (seed: number, options?: object) => ReturnType<Simulate>
 
-const [folder = '', seeds = '', kind] = process.argv.slice(2)
+const [folder = '', seeds = '', kind, ...faults] = process.argv.slice(2)
+const given = faults.length > 0 ? { faults } : {}
 const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href)
 
 for (const seed of seeds.split(',').map(Number)) {
@@ -45,12 +47,24 @@ process.disconnect()
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
     if (kind === 'day') {
-      const { runDay } = (await load('test/simulated/day/day.ts')) as { runDay: RunDay }
+      const { runDay } = (await load('test/simulated/day/day.ts')) as { runDay: RunSeed }
       return (await runDay(seed)).problems
+    }
+    if (kind === 'rules') {
+      const { runRules } = (await load('test/simulated/rules/rules-run.ts')) as {
+        runRules: RunSeed
+      }
+      return (await runRules(seed, given)).problems
     }
     const { simulate } = (await load('src/simulation/run/simulate.ts')) as { simulate: Simulate }
     return (
-      await simulate({ seed, operations, devices: kind === 'devices', tabs: kind === 'tabs' })
+      await simulate({
+        seed,
+        operations,
+        devices: kind === 'devices',
+        tabs: kind === 'tabs',
+        ...given
+      })
     ).problems
   } catch (error) {
     return [`the run broke: ${error instanceof Error ? error.message : String(error)}`]

@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withoutLongTests } from '../../setup/sample.ts'
+import { checkersOf } from './checker-names.ts'
 import type { HuntMessage, RunKind } from './hunt.ts'
 import type { PlantedBug } from './planted-bugs.ts'
 import type { Planting } from './planting.ts'
@@ -22,9 +23,12 @@ export interface Catch {
   readonly ms: number
 }
 
-export function runKindOf({ devices = false, tabs = false, day = false }: PlantedBug): RunKind {
-  return day ? 'day' : tabs ? 'tabs' : devices ? 'devices' : 'keys'
+export function runKindOf(bug: PlantedBug): RunKind {
+  return (['rules', 'day', 'tabs', 'devices'] as const).find(kind => bug[kind] === true) ?? 'keys'
 }
+
+/** The arguments of `hunt.ts` that say what is simulated. */
+type Run = readonly [kind: RunKind, ...faults: string[]]
 
 /**
  * The sources without a bug. A test or a seed that fails with them says nothing about any bug. Each
@@ -50,10 +54,10 @@ export class Control {
     })
   }
 
-  passesSeed(seed: number, kind: RunKind): Promise<boolean> {
+  passesSeed(seed: number, run: Run): Promise<boolean> {
     const passes = async (): Promise<boolean> =>
-      (await hunt(this.#planting, [seed], kind)).seed === undefined
-    return this.#once(`seed ${seed} with ${kind}`, passes)
+      (await hunt(this.#planting, [seed], run)).seed === undefined
+    return this.#once(`seed ${seed} with ${run.join(' ')}`, passes)
   }
 
   #once(name: string, passes: () => Promise<boolean>): Promise<boolean> {
@@ -112,24 +116,28 @@ export async function seedThatFinds(
   control: Control
 ): Promise<Catch> {
   const startedAt = performance.now()
-  const kind = runKindOf(bug)
-  const isOfCheck = (problem: string): boolean =>
-    bug.check === undefined || problem.startsWith(`${bug.check}:`)
+  const run: Run = [runKindOf(bug), ...(bug.faults ?? [])]
   for (let left = seeds; left.length > 0;) {
-    const { seed, problems } = await hunt(planting, left, kind)
+    const { seed, problems } = await hunt(planting, left, run)
     if (seed === undefined) break
-    if (problems.some(isOfCheck) && (await control.passesSeed(seed, kind)))
+    if (problems.some(problem => isOfCheck(bug, problem)) && (await control.passesSeed(seed, run)))
       return { seed, problems, ms: performance.now() - startedAt }
     left = left.slice(left.indexOf(seed) + 1)
   }
   return { seed: undefined, problems: [], ms: performance.now() - startedAt }
 }
 
+export function isOfCheck({ check }: PlantedBug, problem: string): boolean {
+  return (
+    check === undefined || problem.startsWith(`${check}:`) || checkersOf([problem])[0] === check
+  )
+}
+
 /** Runs `seeds` with the sources of `planting`, until one fails. */
-function hunt({ folder, env }: Planting, seeds: readonly number[], kind: RunKind): Promise<Catch> {
+function hunt({ folder, env }: Planting, seeds: readonly number[], run: Run): Promise<Catch> {
   const startedAt = performance.now()
   return new Promise(resolve => {
-    const child = fork(script, [folder, seeds.join(), kind], {
+    const child = fork(script, [folder, seeds.join(), ...run], {
       execArgv: [`--max-old-space-size=${heapMebibytesMax}`],
       env,
       silent: true

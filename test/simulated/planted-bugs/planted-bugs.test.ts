@@ -5,12 +5,14 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { checkers } from '../../../src/simulation/devices/scene.ts'
+import { checkers, excuses } from '../../../src/simulation/devices/scene.ts'
+import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
 import { long, sampleOf } from '../../setup/sample.ts'
 import { dayChecks } from '../day/scene.ts'
+import { excuses as ruleExcuses } from '../rules/rules-run.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
-import { Control, isFoundBy, runKindOf, seedThatFinds } from './hunters.ts'
+import { Control, isFoundBy, isOfCheck, runKindOf, seedThatFinds } from './hunters.ts'
 import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
 import { occurrences, plant, type Planting } from './planting.ts'
 
@@ -66,6 +68,16 @@ describe('the list of planted bugs', () => {
     const bugs = plantedBugs.filter(bug => bug.check === check && bug.day === true)
     expect(bugs, 'add one to day-bugs.ts').not.toEqual([])
   })
+
+  test.each([ringExcuses, excuses, ruleExcuses].flatMap(table => Object.values(table)))(
+    'a check must find a bug beside the excuse that %s',
+    excuse => {
+      const bugs = plantedBugs.filter(({ beside }) => beside === excuse)
+      expect(bugs, 'add one to excuse-bugs.ts').not.toEqual([])
+      for (const { check, foundBy } of bugs)
+        expect([check, foundBy]).toEqual([expect.any(String), undefined])
+    }
+  )
 })
 
 describe('the simulator finds planted bugs', () => {
@@ -84,7 +96,11 @@ describe('the simulator finds planted bugs', () => {
     { timeout: timeoutMs, ...long },
     async bug => {
       const advice = `npm run long -- planted-bugs --only ${bug.name} --keep`
-      expect(await problemsOf(bug), advice).toContainEqual(expect.stringMatching(`^${bug.check}:`))
+      const problems = await problemsOf(bug)
+      expect(
+        problems.filter(problem => isOfCheck(bug, problem)),
+        advice
+      ).not.toEqual([])
     }
   )
 })

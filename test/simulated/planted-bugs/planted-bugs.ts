@@ -7,14 +7,14 @@
  * although its write failed; one damaged row causes the loss of others; a copy whose actor was
  * truncated restarts its counter; epochs are leased twice.
  */
-import type { Checker } from '../../../src/simulation/devices/scene.ts'
-import type { DayCheck } from '../day/scene.ts'
+import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
 import { batchBugs } from './batch-bugs.ts'
 import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
+import { excuseBugs } from './excuse-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { textBugs } from './text-bugs.ts'
@@ -37,8 +37,17 @@ export interface PlantedBug {
   readonly tabs?: boolean
   /** True for a bug that the day in the life finds (`test/simulated/day`). */
   readonly day?: boolean
-  /** The check of those runs that must find it. Without one, any failure counts. */
-  readonly check?: Checker | DayCheck
+  /** True for a bug that the runs with rules find (`test/simulated/rules`). */
+  readonly rules?: boolean
+  /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
+  readonly faults?: readonly FaultKind[]
+  /**
+   * The check that must find it: the word with which its problems begin, or its name in
+   * `checker-names.ts`. Without one, any failure counts.
+   */
+  readonly check?: string
+  /** The excuse that must not hide it. */
+  readonly beside?: string
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -47,6 +56,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deviceBugs,
   ...dayBugs,
   ...editBugs,
+  ...excuseBugs,
   ...presenceBugs,
   ...textBugs,
   ...ruleBugs,
@@ -1084,14 +1094,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return isRecent && protocol.hasHint(key)',
     foundBy: 'simulated/scenarios/watching.test.ts'
-  },
-  // It does after any lag what the checks excuse after a wrong clock, or a wrong eviction.
-  {
-    name: 'watch-believes-lagging-owner',
-    breaks: 'a watch takes back what an owner lacks, although a member of the ring has it',
-    file: 'store/watch/watched-items.ts',
-    find: 'const order = compareRecords(item.record, record)',
-    replace: "const order = key.length > 0 ? 'older' : compareRecords(item.record, record)"
   },
   {
     name: 'replica-is-always-old',

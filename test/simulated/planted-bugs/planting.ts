@@ -37,7 +37,9 @@ export function plant(bug: PlantedBug | undefined): Planting {
   for (const part of [
     'package.json',
     'tsconfig.json',
-    ...(bug === undefined || bug.foundBy !== undefined || bug.day === true ? tested : simulated)
+    ...(bug === undefined || bug.foundBy !== undefined || bug.day === true || bug.rules === true
+      ? tested
+      : simulated)
   ])
     cpSync(join(projectFolder, part), join(folder, part), { recursive: true })
   symlinkSync(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')

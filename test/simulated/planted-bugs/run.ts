@@ -3,6 +3,7 @@
  * that finds it.
  *
  *   --only NAME    one bug; may be given several times (default: all)
+ *   --excuses      the bugs beside the cases that the checks excuse (`excuse-bugs.ts`)
  *   --seeds 500    the seeds 1 to 500 for each bug (default: 2,000)
  *   --at 26,28     these seeds
  *   --workers 1    processes at a time (default: one for each core)
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '2000' },
     at: { type: 'string' },
     devices: { type: 'boolean', default: false },
+    excuses: { type: 'boolean', default: false },
     tenth: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     workers: { type: 'string', default: `${availableParallelism()}` }
@@ -44,8 +46,10 @@ const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
 const turn = values.tenth ? commitsSoFar() % 10 : undefined
 const named = plantedBugs.filter(
-  ({ name }, index) =>
-    (values.only?.includes(name) ?? true) && (turn === undefined || index % 10 === turn)
+  ({ name, beside }, index) =>
+    (values.only?.includes(name) ?? true) &&
+    (!values.excuses || beside !== undefined) &&
+    (turn === undefined || index % 10 === turn)
 )
 const bugs = values.devices
   ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true }))
@@ -147,10 +151,11 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
   return caught.seed !== undefined
 }
 
-function tell({ name, breaks }: PlantedBug, { seed, problems, ms }: Catch): void {
+function tell({ name, breaks, beside }: PlantedBug, { seed, problems, ms }: Catch): void {
   const seconds = (ms / 1000).toFixed(1)
   if (seed === undefined) console.log(line(name, 'none', seconds, `NOT FOUND: ${breaks}`))
   else console.log(line(name, `${seed}`, seconds, checkersOf(problems).join(', ')))
+  if (beside !== undefined) console.log(`  beside the excuse: ${beside}`)
 }
 
 function line(name: string, seed: string, seconds: string, foundBy: string): string {

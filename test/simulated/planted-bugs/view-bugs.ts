@@ -251,3 +251,9 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy: onDisk
   }
 ]
+
+/** The change of a bug that has a test of its own, and that users must notice too. */
+export function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
+  const { file, find, replace } = viewBugs.find(bug => bug.name === name) as PlantedBug
+  return { file, find, replace }
+}

@@ -40,9 +40,9 @@ import { ThinnedKeys, type Key } from './thinned-keys.ts'
 
 /** The names under which the counts have the seeds that needed an excuse. */
 export const excuses = {
-  thinned: 'excused because a write that one owner had missed was lost with a disk',
-  unstored: "excused because a device's disk had failed, and its page was then reloaded",
-  misdated: "excused because a device's clock had jumped, and an owner then lacked what it showed"
+  thinned: 'a write that one owner had missed was lost with a disk',
+  unstored: "a device's disk had failed, and its page was then reloaded",
+  misdated: "a device's clock had jumped, and an owner then lacked what it showed"
 } as const
 const users = ['ann', 'bob', 'eve']
 const steps = 60
@@ -98,8 +98,15 @@ export interface Outcome {
   readonly counts: Readonly<Record<string, number>>
 }
 
-export function runRules(seed: number, { setsClocksRight = true } = {}): Promise<Outcome> {
-  return new RulesRun(seed).play(setsClocksRight)
+export interface RulesOptions {
+  /** False leaves wrong clocks as they are when the faults end. */
+  readonly setsClocksRight?: boolean
+  /** The kinds of faults that may happen. @default drawn from the seed */
+  readonly faults?: readonly FaultKind[]
+}
+
+export function runRules(seed: number, options: RulesOptions = {}): Promise<Outcome> {
+  return new RulesRun(seed).play(options)
 }
 
 class RulesRun {
@@ -146,7 +153,7 @@ class RulesRun {
     this.#thinned = new ThinnedKeys(this.#stage.cluster)
   }
 
-  async play(setsClocksRight: boolean): Promise<Outcome> {
+  async play({ setsClocksRight = true, faults: kinds }: RulesOptions): Promise<Outcome> {
     const { cluster } = this.#stage
     cluster.observer = {
       becameDurable: this.#thinned.becameDurable,
@@ -157,7 +164,7 @@ class RulesRun {
       this.#backEnds.push(this.#stage.addBackEnd(process => this.#startBackEnd(process)))
     for (const user of users) this.#addDevice(user)
     await cluster.run(3000)
-    const faults = (this.#fired = this.#faults())
+    const faults = (this.#fired = this.#faults(kinds ?? this.#drawFaultKinds()))
     if (!this.#isCalm) faults.start()
     for (let step = 0; step < steps; step++) {
       this.#step()
@@ -200,12 +207,15 @@ class RulesRun {
    * `leave-deserted` an operator evicts all servers that run, which the guarantees name as a way to
    * break `agree`.
    */
-  #faults(): Faults {
-    const { cluster } = this.#stage
-    const kinds: FaultKind[] = faultKinds.filter(
+  #drawFaultKinds(): readonly FaultKind[] {
+    const kinds = faultKinds.filter(
       kind => kind !== 'leave-deserted' && this.#random.below(3) === 0
     )
-    kinds.push('crash', 'partition-halves')
+    return [...kinds, 'crash', 'partition-halves']
+  }
+
+  #faults(kinds: readonly FaultKind[]): Faults {
+    const { cluster } = this.#stage
     return new Faults(
       cluster,
       new FaultSchedule(this.#random.fork('faults'), kinds, 1500, undefined),

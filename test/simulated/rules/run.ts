@@ -12,12 +12,12 @@ for await (const [seed, { problems, counts }] of outcomesOf(first, last, runRule
     totals.set(name, (totals.get(name) ?? 0) + count)
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
   for (const excuse of Object.values(excuses))
-    if (counts[excuse] === 1) console.log(`seed ${seed}: ${excuse}`)
+    if (counts[excuse] === 1) console.log(`seed ${seed} is excused: ${excuse}`)
   if (problems.length > 0) failed += 1
   if ((seed - first) % 50 === 49 && seed < last) console.log(`up to seed ${seed}, ${failed} failed`)
 }
 const excused = Object.values(excuses).map(
-  excuse => `${totals.get(excuse) ?? 0} seeds were ${excuse}`
+  excuse => `${totals.get(excuse) ?? 0} seeds were excused because ${excuse}`
 )
 for (const excuse of Object.values(excuses)) totals.delete(excuse)
 console.log([...totals].map(([name, count]) => `${name} ${count}`).join(', '))

@@ -1,0 +1,10 @@
+/**
+ * The cases that a check of the ring's runs lets pass. Each takes two faults together, and has a
+ * row in "What can still go wrong" of `docs/design/guarantees.md`.
+ */
+export const ringExcuses = {
+  handedOver: 'a peer hands a deleted key over, and is then cut off',
+  unacknowledged: 'a write reaches no owner, and its only holder goes',
+  misdated: 'a wrong clock dates a write, and an owner misses it',
+  evicted: 'all holders of a write are cut off, and an operator evicts them'
+} as const
