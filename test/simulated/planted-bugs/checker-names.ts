@@ -7,6 +7,7 @@ const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/^CHANGED: at/, 'a cancelled sign-out has changed something'],
   [/^DISAGREED:/, 'two callers of agree both win'],
   [/^OUT OF ORDER:/, 'an action is decided on an old value'],
+  [/^(TWO PLANS|TWO ANSWERS|MAILED TWICE|NOT ONCE):/, 'an action is not done once'],
   [/^FLICKER:/, 'an action leaves the screen'],
   [/FEED:/, 'a reader of a feed ends wrong'],
   [/STALE:/, 'acknowledged write not read from who has it'],
