@@ -146,6 +146,16 @@ export class Editor {
     }
 
     let rounds = 0
+    const draftAfter = (siblings: Siblings): Uint8Array => {
+      const value = bytesAfter(siblings)
+      // Ann adds a note in a form, and opens the list while the owners are slow to answer.
+      const isUnshown = shown === undefined && name === undefined && rounds === 0
+      if (isUnshown && this.#leftMs(request) > 0) {
+        edit.setResult([this.sibling(value, siblings)], false)
+        this.#edits.show(edit)
+      }
+      return value
+    }
     // The running peer calls `back` when it has read the key, to get the value to write. Each
     // such call is a *round*. A put may have one for its draft first, and later rounds only merge.
     const back = async ({
@@ -159,7 +169,7 @@ export class Editor {
       // again as it is.
       if (name !== undefined && writer === undefined && format.contains(siblings, name))
         return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
-      if (isDraft === true) return { ...plan, value: bytesAfter(siblings) }
+      if (isDraft === true) return { ...plan, value: draftAfter(siblings) }
       // After a concurrent write the result is among the siblings of the next round, so those are
       // only merged.
       if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }

@@ -57,6 +57,23 @@ describe.each(['does not answer', 'is still being dialled'])('while the server %
     expect(await crashAfter(calls)).toBe(109)
   })
 
+  test('a list that is opened after a put shows it while the put still waits', async () => {
+    const { cluster, device } = await begin()
+    const list = counts(await cluster.ask(device, async each => each))
+    const put = list.put('n', 100)
+    await cluster.run(50)
+    const live = list.live()
+    const close = live.subscribe(() => undefined)
+    await cluster.run(50)
+    expect(live.snapshot().entries).toMatchObject([{ id: 'n', value: 100 }])
+    cluster.withholds = () => false
+    cluster.heal()
+    await cluster.ask(device, () => put)
+    await cluster.run(20_000)
+    expect(live.snapshot()).toMatchObject({ from: 'owners', entries: [{ id: 'n', value: 100 }] })
+    close()
+  })
+
   test('a peer that is stopped stores the edits that wait', async () => {
     const { cluster, device } = await begin()
     const peer = await cluster.ask(device, async each => each)
