@@ -10,30 +10,41 @@ import type { MemberRecord } from '../../core/members/member-record.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'
 
-const outdatedPerSecondMax = gossipPerSecondMax / 2
+const repeatsPerSecondMax = gossipPerSecondMax / 2
 
 export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   #second = 0
   #taken = new FairShare<PeerId>()
-  #outdated = new Counts<PeerId>()
+  /** The outdated records of this second, each with its sender. The limit bounds them too. */
+  #outdated = new Set<string>()
+  #repeats = new Counts<PeerId>()
 
   /** True if a further message of this peer may be processed. */
   take(from: PeerId): boolean {
     const second = Math.floor(this.nowMs / 1000)
-    if (second !== this.#second)
-      [this.#second, this.#taken, this.#outdated] = [second, new FairShare(), new Counts()]
+    if (second !== this.#second) {
+      this.#second = second
+      this.#taken = new FairShare()
+      this.#outdated = new Set()
+      this.#repeats = new Counts()
+    }
     if (!this.#taken.hasRoom(from, 2 * gossipPerSecondMax)) return false
     this.#taken.take(from, 1)
     return true
   }
 
-  /** The sender is not accused: an honest peer with an old view forwards outdated records too. */
+  /**
+   * A peer that wakes from a long sleep gets all gossip of that time at once, and forwards it. So
+   * outdated records count only if their sender repeats them.
+   */
   outdated(from: PeerId, { peerId, incarnation, sequence }: MemberRecord): void {
-    this.#outdated.add(from, 1)
-    if (this.#outdated.get(from) !== outdatedPerSecondMax) return
+    const version = `${incarnation}.${sequence} of ${peerId}`
+    if (!this.#outdated.has(from + version)) return void this.#outdated.add(from + version)
+    this.#repeats.add(from, 1)
+    if (this.#repeats.get(from) !== repeatsPerSecondMax) return
     const evidence =
-      `${outdatedPerSecondMax} outdated member records came in one second, ` +
-      `last version ${incarnation}.${sequence} of ${peerId}.`
+      `${repeatsPerSecondMax} outdated member records came again in one second, ` +
+      `last version ${version}.`
     this.parts.witness.notice('replayed-gossip', from, evidence)
   }
 }
