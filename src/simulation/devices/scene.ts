@@ -46,6 +46,7 @@ export const excuses = {
   failedRepeat: 'the leading tab changes, and an edit that a tab repeats then fails',
   blindPut: 'a page puts just after a reload, and its tab halts in that call',
   secondCopy: 'an acknowledgement is lost, and a member is cut off as it repeats the write',
+  unsentWrite: 'a write reaches a screen and no server, and its writer is cut off',
   staleOwner: 'a browser that owns a list lacks a write, and no server answers its reader',
   lostHeir: 'a server loses a replaced write, and the device that replaced it is lost',
   lostSource: 'a browser that is a member is lost, and a server loses its disk'

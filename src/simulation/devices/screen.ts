@@ -274,6 +274,7 @@ export class Screen {
           this.#isUnstored(shown.get(edit)) ||
           this.#mayHaveFailedUnheard(edit) ||
           this.#goesWithOwnEdit(edit, missing, shown) ||
+          this.#wasReadAway(edit, shown.get(edit)) ||
           isExcused(shown.get(edit), [edit, ...cameWith(edit)], !this.#mayDisappear(edit))
         )
     )
@@ -360,6 +361,24 @@ export class Screen {
       !this.#mayDisappear(edit)
     if (goes) this.#scene.excuse('failedRepeat')
     return goes
+  }
+
+  /**
+   * Ben's browser has sent his edit to this device while it could reach no server, and has then been
+   * cut off. If this device reads the entry while the screen is closed, the servers' answer replaces
+   * its copy.
+   */
+  #wasReadAway(edit: Edit, shownAtMs = Infinity): boolean {
+    const { edits } = this.#scene
+    const untilMs = Math.min(this.#openedAtMs, receivedAtMs(edit))
+    const hasRead = ({ device, calledAtMs }: Edit): boolean =>
+      device === this.#device &&
+      isWithin({ fromMs: shownAtMs, untilMs }, calledAtMs) &&
+      edits.isCutOff(edit.device, calledAtMs)
+    const was =
+      edit.device !== this.#device && edits.at(edit).some(hasRead) && !this.#mayDisappear(edit)
+    if (was) this.#scene.excuse('unsentWrite')
+    return was
   }
 
   /** A halted tab misses the failure of its call, and may repeat that call with success. */

@@ -80,6 +80,14 @@ const ofDevices: readonly PlantedBug[] = [
     check: 'UNDELETED'
   },
   {
+    beside: excuses.unsentWrite,
+    name: 'reload-forgets-the-feed',
+    breaks: "a screen takes back another user's edit after a reload, although the servers have it",
+    ...feedIsNotKept,
+    faults: ['reload', 'offline'],
+    check: 'BACKWARDS'
+  },
+  {
     beside: excuses.staleOwner,
     name: 'range-with-a-hole',
     breaks: 'offline, a range with a hole before its newest item is called whole',

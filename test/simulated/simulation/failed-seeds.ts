@@ -1117,5 +1117,22 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     tabs: true,
     found:
       'excused: a browser had missed a write, and the replies of both servers to its reader were lost'
+  },
+  {
+    seed: 9100391,
+    operations: 300,
+    devices: true,
+    found: 'a list that was opened after a put lacked it while the owners were slow'
+  },
+  {
+    seed: 9100410,
+    operations: 300,
+    devices: true,
+    found: 'excused: a write had reached a screen and no server, and its writer was cut off'
+  },
+  {
+    seed: 9100679,
+    operations: 300,
+    found: 'a peer that woke forwarded its backlog of gossip, which counted as a replay'
   }
 ]
