@@ -16,12 +16,14 @@ import {
 import type { Draft } from './draft.ts'
 import { startServer } from './team.ts'
 
+const receipt = 'printed by the release'
+
 export async function saveDepot(draft: Draft): Promise<void> {
   const key = createKey()
   await writePeers(key, draft.scratch)
   const files = await writeFiles(draft.scratch)
   draft.pack('depot.tar.gz', ['depot-server', 'depot-device', 'depot-uploads', 'depot-files'])
-  draft.save('depot.json', { key, writtenAt: Date.now(), files } satisfies Depot)
+  draft.save('depot.json', { key, writtenAt: Date.now(), receipt, ...files } satisfies Depot)
 }
 
 async function writePeers(key: string, folder: string): Promise<void> {
@@ -43,7 +45,7 @@ async function writePeers(key: string, folder: string): Promise<void> {
   await reached(peer.offline(), ({ isReady }) => isReady)
 
   const interrupted = Promise.withResolvers<void>()
-  const backEnd = serveBookings(server, van => {
+  const backEnd = serveBookings(server, receipt, van => {
     if (van !== 'half done') return
     interrupted.resolve()
     throw new Error('This failure leaves an action half done, as it should.')
@@ -65,16 +67,23 @@ async function writePeers(key: string, folder: string): Promise<void> {
   await server.stop()
 }
 
-async function writeFiles(folder: string): Promise<Depot['files']> {
+async function writeFiles(folder: string): Promise<Required<Pick<Depot, 'files' | 'deleted'>>> {
   const server = await serveFiles(folder)
   const files = await filesIn(join(folder, 'depot-files'), server.url)
   const uploaded = await files.add('parts', new Blob(['uploaded']))
   const encrypted = await files.add('parts', new Blob(['encrypted']), { encrypt: true })
+  const original = await files.add('parts', new Blob(['copied']))
+  const first = await files.add('parts', new Blob(['deleted online']))
+  const second = await files.add('parts', new Blob(['deleted offline']))
+  await reached(files.uploads(), ({ unsent }) => unsent.length === 0)
+  await files.delete(first)
   await reached(files.uploads(), ({ unsent }) => unsent.length === 0)
   server.close()
   const unsent = await files.add('parts', new Blob(['unsent']))
+  const copied = await files.copy(original, 'parts')
+  await files.delete(second)
   await files.close()
-  return { uploaded, encrypted, unsent }
+  return { files: { uploaded, encrypted, unsent, copied }, deleted: [first, second] }
 }
 
 async function reached<State>(live: Live<State>, holds: (state: State) => boolean): Promise<void> {

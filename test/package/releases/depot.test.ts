@@ -29,7 +29,7 @@ async function contentOf<Value>(list: DataTypeCollection<Value>): Promise<Record
 }
 
 describe.each(releases.filter(release => release.has('depot.json')))('release $name', release => {
-  const { key, writtenAt, files } = release.json<Depot>('depot.json')
+  const { key, writtenAt, files, deleted = [], receipt = 'new' } = release.json<Depot>('depot.json')
 
   test('each action counts once, a batch arrives, and agreed values, claims and derived rows hold', async () => {
     // The decisions and answers of 0.3.0 expire after 60 days.
@@ -54,12 +54,12 @@ describe.each(releases.filter(release => release.has('depot.json')))('release $n
         refused: [{ reason: 'done is booked' }]
       })
 
-    const confirmed: string[] = []
-    serveBookings(server, van => confirmed.push(van))
+    const confirmed: string[][] = []
+    serveBookings(server, 'new', (...booking) => confirmed.push(booking))
     peer.join(server.status().addresses)
     const { refusal } = await actions.answer(await actions.send('book', 'done'))
     expect(refusal?.reason).toBe('done is booked')
-    expect(confirmed).toEqual(open)
+    expect(confirmed).toEqual(open.map(van => [van, van === 'half done' ? receipt : 'new']))
     expect(await contentOf(bookingsOf(server))).toEqual({
       done: 1,
       'half done': 1,
@@ -70,7 +70,7 @@ describe.each(releases.filter(release => release.has('depot.json')))('release $n
     await expect.poll(() => contentOf(labelsOf(server))).toEqual({ 1: 'BOLT', 3: 'NUT' })
   })
 
-  test('a device uploads its unsent file, and a new device reads every file', async () => {
+  test('a device sends its unsent files, copies and deletes, and a new device sees them all', async () => {
     const folder = release.unpack('depot.tar.gz', scratch)
     const server = await serveFiles(folder)
     onTestFinished(() => server.close())
@@ -80,5 +80,8 @@ describe.each(releases.filter(release => release.has('depot.json')))('release $n
     onTestFinished(() => fresh.close())
     for (const [name, file] of Object.entries(files))
       await expect.poll(async () => (await fresh.get(file)).text()).toBe(name)
+    onTestFinished(old.uploads().subscribe(() => {}))
+    await expect.poll(() => old.uploads().snapshot().unsent).toEqual([])
+    for (const file of deleted) expect((await fetch(fresh.url(file))).status).toBe(410)
   })
 })

@@ -37,7 +37,11 @@ export interface Depot {
   /** In milliseconds since 1970. */
   readonly writtenAt: number
   /** Each file has its own name as its text. */
-  readonly files: Readonly<Record<'uploaded' | 'encrypted' | 'unsent', FileReference>>
+  readonly files: Readonly<Record<string, FileReference>>
+  /** The delete of one has arrived, and that of the other is unsent. 0.3.0 had no deletes. */
+  readonly deleted?: readonly FileReference[]
+  /** What the step of the half-done action has recorded. 0.3.0 had no steps. */
+  readonly receipt?: string
 }
 
 const user = 'ada'
@@ -57,14 +61,21 @@ export const deriveLabels = (server: Peer): Derivation =>
     rows: name => [{ value: name.toUpperCase() }]
   })
 
-/** Each van can be booked once. `confirm` runs when its booking has been counted. */
-export function serveBookings(server: Peer, confirm: (van: string) => void): ActionServer {
+/**
+ * Each van can be booked once. `confirm` runs when its booking has been counted, and gets the result
+ * of a step, which is `receipt` unless an earlier run has recorded another.
+ */
+export function serveBookings(
+  server: Peer,
+  receipt: string,
+  confirm: (van: string, receipt: string) => void
+): ActionServer {
   const book = defineAction({
     input: z.string(),
     decide: async (van, { claim }) => ((await claim(van)) ? van : refuse(`${van} is booked`)),
-    async apply(van, { update }) {
+    async apply(van, { update, step }) {
       await update(bookingsOf(server), van, (count = 0) => count + 1)
-      confirm(van)
+      confirm(van, await step('receipt', () => receipt))
     }
   })
   return serveActions(server, { book })
