@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { projectFolder, readText } from '../../setup/project.ts'
-import { compatibleReleases, releases } from '../../setup/releases/fixtures.ts'
+import { compatibleReleases, releases, type Release } from '../../setup/releases/fixtures.ts'
+import { long } from '../../setup/sample.ts'
 import { contradictions, unexcused } from './contradictions.ts'
 import { Declarations } from './declarations.ts'
 import { httpNames } from './http-answers.ts'
@@ -60,6 +61,16 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
+/** The programs of a release, but for those that a later release has word for word, and runs. */
+function programsOnlyOf(release: Release): Files {
+  const later = releases
+    .slice(releases.indexOf(release) + 1)
+    .flatMap(each => Object.values(each.json<Files>('programs.json')))
+  const programs = Object.entries(release.json<Files>('programs.json'))
+  expect(programs).not.toEqual([])
+  return Object.fromEntries(programs.filter(([, source]) => !later.includes(source)))
+}
+
 describe.each(releases)('release $name', release => {
   test.each([
     ['every export, member of a peer and error code is there when a program runs', 'names'],
@@ -83,19 +94,24 @@ describe.each(releases)('release $name', release => {
     })
 
   test('the programs of its documents print what they say', () => {
-    const programs = release.json<Files>('programs.json')
-    const printed = runPrograms(workspace, programs)
+    const programs = programsOnlyOf(release)
+    const examples = release.has('examples.json') ? release.json<Files>('examples.json') : {}
+    const printed = runPrograms(workspace, programs, examples)
     const findings = Object.entries(programs).flatMap(([name, source]) => {
       const [found, promised] = [printed[name]?.join(' | '), printsOf(source).join(' | ')]
       return found === promised ? [] : [`${name} prints ${found}, and should print ${promised}`]
     })
-    expect(Object.keys(programs)).not.toEqual([])
     expect(unexcused(release.name, 'programs', findings)).toEqual([])
   })
 
-  test("its typed programs and its page compile against its own declarations, and against today's", () => {
+  // This can fail only for a new compiler or new packages, and then the next test fails too.
+  test('its typed programs and its page compile against its own declarations', long, () => {
     const programs = release.json<Files>('typed-programs.json.gz')
     expect(compilerErrors(projectWith(release.json('declarations.json.gz')), programs)).toEqual([])
+  })
+
+  test("its typed programs and its page compile against today's declarations", () => {
+    const programs = release.json<Files>('typed-programs.json.gz')
     expect(
       unexcused(release.name, 'compiling', compilerErrors(projectWith(today), programs))
     ).toEqual([])

@@ -126,11 +126,12 @@ const separator = '--- the next program ---'
 /**
  * The lines that each program prints with today's build, in an empty folder of its own. They run
  * one after the other in one process, because loading the library is most of what each would cost.
- * That process must end by itself.
+ * That process must end by itself. A program may import the `.mjs` files among `examples`.
  */
 export function runPrograms(
   workspace: string,
-  programs: Files
+  programs: Files,
+  examples: Files
 ): Readonly<Record<string, readonly string[]>> {
   const project = mkdtempSync(join(workspace, 'programs-'))
   const names = Object.keys(programs)
@@ -141,12 +142,9 @@ export function runPrograms(
     `await new Promise(resolve => process.once('beforeExit', () => setImmediate(resolve)))`,
     `console.log('${separator}')`
   ])
-  writeFiles(
-    project,
-    Object.fromEntries(
-      Object.entries(programs).map(([name, source], at) => [`${at}/${name}`, source])
-    )
-  )
+  const modules = Object.entries(examples).filter(([name]) => name.endsWith('.mjs'))
+  for (const [at, program] of Object.entries(programs).entries())
+    writeFiles(join(project, `${at}`), Object.fromEntries([...modules, program]))
   writeFiles(project, { 'run.mjs': runner.join('\n') })
   mkdirSync(join(project, 'node_modules'))
   symlinkSync(projectFolder, join(project, 'node_modules', 'dynamesh'), 'junction')
