@@ -29,6 +29,7 @@ export interface Contradiction {
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
   '30c5d83': [
+    { change: 'A user can delete their own files by default.', advice: /`mayDelete: 'nobody'`/ },
     {
       change: 'The second arguments of `decide` and `apply` have a further member each.',
       advice: /calls `decide` or `apply` itself/,
