@@ -1,7 +1,8 @@
 /** Files in IndexedDB. Their server is away, because no login can be had. */
+import { deleteDB, openDB } from 'idb'
 import { createElement } from 'react'
 import { createRoot } from 'react-dom/client'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { useFile, type ShownFile } from '../../src/entry/files-react.ts'
 import { openFiles, type Files } from '../../src/entry/files.ts'
 import { until } from '../setup/until.ts'
@@ -60,6 +61,65 @@ test('a copy and a delete of one tab are work of all, and end what another tab s
       .unsent.map(({ kind }) => kind)
   await until(() => kinds().join() === 'copy,delete')
   expect(await (await other.get(moved)).text()).toBe('hello')
+})
+
+/** Until the test ends, as a frozen tab does. Resolves when the lock is held. */
+function holdLock(name: string): Promise<void> {
+  return new Promise(held => {
+    const hold = () => new Promise<void>(release => held(onTestFinished(() => release())))
+    navigator.locks.request(name, hold).catch(() => {})
+  })
+}
+
+const isListed = async (storage: string) =>
+  (await indexedDB.databases()).some(({ name }) => name?.includes(storage))
+
+test('a tab sends its file while a frozen tab has the lock for sending', async () => {
+  const storage = crypto.randomUUID()
+  await holdLock(`dynamesh-files:${storage}`)
+  const files = await open(storage)
+  await files.add('board:1', new Blob(['hello']))
+  await until(() => files.uploads().snapshot().error?.code === 'ERR_NETWORK')
+})
+
+test('a tab that hangs with the database open holds up no sign-out, and keeps no file', async () => {
+  const storage = crypto.randomUUID()
+  const files = await open(storage)
+  const hanging = await openDB(`dynamesh-files:${storage}`)
+  // A tab of release 0.4.0 takes this lock to add a file.
+  await holdLock(`dynamesh-files-adding:${storage}`)
+  const { path } = await files.add('board:1', new Blob(['hello']))
+  await files.forget({ force: true })
+  expect([await hanging.count('rows'), await hanging.count('blobs', path)]).toEqual([0, 0])
+  hanging.close()
+  await until(async () => !(await isListed(storage)))
+})
+
+test('a tab that is frozen in the middle of a write ends it later', async () => {
+  const files = await open(crypto.randomUUID())
+  const count = vi.spyOn(IDBObjectStore.prototype, 'count')
+  const aborts = vi.spyOn(IDBTransaction.prototype, 'abort')
+  onTestFinished(() => void vi.restoreAllMocks())
+  count.mockImplementationOnce(function (this: IDBObjectStore, key) {
+    queueMicrotask(() => document.dispatchEvent(new Event('freeze')))
+    return this.count(key)
+  })
+  const note = await files.add('board:1', new Blob(['hello']))
+  expect(aborts).toHaveBeenCalledOnce()
+  document.dispatchEvent(new Event('resume'))
+  expect(await (await files.get(note)).text()).toBe('hello')
+})
+
+test('a frozen tab lets its database be deleted, and stores nothing when it wakes', async () => {
+  const storage = crypto.randomUUID()
+  const files = await open(storage)
+  document.dispatchEvent(new Event('freeze'))
+  await deleteDB(`dynamesh-files:${storage}`)
+  document.dispatchEvent(new Event('resume'))
+  await expect(files.add('board:1', new Blob(['hello']))).rejects.toMatchObject({
+    code: 'ERR_CLOSED'
+  })
+  expect(await isListed(storage)).toBe(false)
 })
 
 test('useFile gives a URL, and releases it', async () => {

@@ -101,10 +101,15 @@ const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
 
 /** Files and folders of other layers that a layer may import besides. */
 const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  // Bindings use a peer only by its public calls. `unexportedNames` checks all but the first.
+  // Bindings use a peer only by its public calls. `unexportedNames` checks those of the store.
   bindings: [
     // Files are flushed as a peer's folder is.
     'adapters/filesystem/make-folder.ts',
+    // In a browser, files use locks and IndexedDB as a peer does.
+    'ports/origin.ts',
+    'adapters/system/web-origin.ts',
+    'adapters/indexeddb/connection.ts',
+    'adapters/indexeddb/requests.ts',
     'store/api/',
     'store/operations/readable-values.ts',
     'store/collections/json-codec.ts',

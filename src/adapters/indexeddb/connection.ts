@@ -72,10 +72,10 @@ export function assertIndexedDb(location: string): void {
 /**
  * Rejects when `opening` takes too long, as it does behind a deletion that another tab holds up.
  */
-export async function withTimeout(
-  opening: Promise<IDBPDatabase>,
+export async function withTimeout<Connection extends { close(): void }>(
+  opening: Promise<Connection>,
   location: string
-): Promise<IDBPDatabase> {
+): Promise<Connection> {
   let timer: ReturnType<typeof setTimeout> | undefined
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
@@ -117,7 +117,9 @@ export async function writing<Result>(
  * Closes the connection and deletes its database. A tab that hangs with it open delays that as long
  * as it hangs, which is not awaited.
  */
-export async function deleteDatabase(connection: IDBPDatabase): Promise<void> {
+export async function deleteDatabase(
+  connection: Pick<IDBPDatabase, 'name' | 'close'>
+): Promise<void> {
   const deleted = deleteDB(connection.name)
   connection.close()
   await Promise.race([deleted, new Promise(resolve => setTimeout(resolve, DELETE_WAIT_MS))])

@@ -86,8 +86,8 @@ export interface Device {
   change(path: string, change: (row: Row) => Row | undefined): Promise<void>
   /** Deletes everything, unless `check` throws. */
   clear(check: (rows: readonly Row[]) => void): Promise<void>
-  /** Runs `send` while no other tab does. */
-  alone(send: () => Promise<void>, signal: AbortSignal): Promise<void>
+  /** Runs `send` while no other tab does. Its signal aborts if another tab takes over. */
+  alone(send: (stolen: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>
   tell(news: News): void
   put(upload: Upload): Promise<{ readonly status: number; readonly text: string }>
   close(): void

@@ -65,7 +65,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
         check([...rows.values()])
         for (const path of rows.keys()) await remove(path)
       }),
-    alone: send => send(),
+    alone: (send, signal) => send(signal),
     tell: () => {},
     put,
     close: () => {}

@@ -65,7 +65,7 @@ export class Sender {
     while (!closed.aborted) {
       const { signal } = (this.#woken = new AbortController())
       try {
-        await device.alone(() => this.#sendAll(), closed)
+        await device.alone(stolen => this.#sendAll(AbortSignal.any([closed, stolen])), closed)
         if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
       } catch (error) {
         const { code, message } = diskError(error)
@@ -75,28 +75,28 @@ export class Sender {
     }
   }
 
-  async #sendAll(): Promise<void> {
+  async #sendAll(over: AbortSignal): Promise<void> {
     const { rows } = this.#parts
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
     const turn = Math.floor(this.#failures / attemptsInARow)
     try {
-      await this.#sendEach(waiting)
+      await this.#sendEach(waiting, over)
     } catch (error) {
       // A proxy may cut off every upload of one large file, which must not hold up the others. The
       // oldest is tried first all the same, so that a device that was offline keeps its order.
       const others = waiting.slice(1)
       const hasTriedAll = diskError(error).code === 'ERR_NOT_FOUND'
-      if (turn > 0 && others.length > 0 && !hasTriedAll && !this.#parts.closed.aborted)
-        await this.#sendEach(others.slice((turn - 1) % others.length))
+      if (turn > 0 && others.length > 0 && !hasTriedAll && !over.aborted)
+        await this.#sendEach(others.slice((turn - 1) % others.length), over)
       throw error
     }
   }
 
-  async #sendEach(waiting: readonly Row[]): Promise<void> {
+  async #sendEach(waiting: readonly Row[], over: AbortSignal): Promise<void> {
     let lacking: StoreError | undefined
     for (const row of waiting) {
       if (this.#isHeld(row)) continue
-      const result = await this.#send(row).catch(diskError)
+      const result = await this.#send(row, over).catch(diskError)
       if (!(result instanceof StoreError)) await this.#sent(row, result)
       else if (!(await this.#isRefused(row, result))) {
         lacking = result
@@ -159,10 +159,10 @@ export class Sender {
     )
   }
 
-  async #send(listed: Row): Promise<Sent | undefined> {
-    const { rows, remote, closed } = this.#parts
+  async #send(listed: Row, over: AbortSignal): Promise<Sent | undefined> {
+    const { rows, remote } = this.#parts
     const discarded = new AbortController()
-    const ended = AbortSignal.any([closed, discarded.signal])
+    const ended = AbortSignal.any([over, discarded.signal])
     this.#sending = { row: listed, discarded }
     try {
       const found = await rows.read(listed.path)

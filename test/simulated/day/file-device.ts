@@ -5,6 +5,7 @@ import {
   type OpenDevice,
   type Row
 } from '../../../src/bindings/files/device.ts'
+import { SendingLock } from '../../../src/bindings/files/sending-lock.ts'
 import type { Page } from './page.ts'
 import { request } from './request.ts'
 
@@ -18,6 +19,7 @@ export function fileDevice(page: Page): OpenDevice {
     const rows: FileRows = device.files.get(storage) ?? new Map()
     device.files.set(storage, rows)
     const channel = origin.openChannel<News, News>(name, onNews)
+    const lock = new SendingLock(origin, name)
     const onOnline = (): void => onNews({ kind: 'changed' })
     addEventListener('online', onOnline)
     let isClosed = false
@@ -52,12 +54,7 @@ export function fileDevice(page: Page): OpenDevice {
         // IndexedDB tells the other tabs, and ends the deletion when they have closed the database.
         await page.wait(5)
       },
-      alone: async (send, signal) => {
-        signal.throwIfAborted()
-        const { ended, withdraw } = origin.requestLock(name, 'wait', send)
-        signal.addEventListener('abort', withdraw)
-        await ended.finally(() => signal.removeEventListener('abort', withdraw))
-      },
+      alone: (send, signal) => lock.hold(send, signal),
       tell: news => channel.post(news),
       put: async ({ url, headers, blob, signal, onProgress }) => {
         const response = await request(page, url, { method: 'PUT', headers, body: blob, signal })
@@ -68,6 +65,7 @@ export function fileDevice(page: Page): OpenDevice {
         isClosed = true
         removeEventListener('online', onOnline)
         channel.close()
+        lock.close()
       }
     }
   }
