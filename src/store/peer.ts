@@ -98,6 +98,7 @@ import type { PlannedWrite, UpdateRound } from './requests/update.ts'
 import type { Live } from '../support/live.ts'
 import { isForgotten, unlessOrdinary, untilStopped, withReason } from './runtime/stop-reason.ts'
 import { afterBindings } from '../support/before-stop.ts'
+import { OptionReader } from '../support/option-reader.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
@@ -292,9 +293,11 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   async sent(options?: SentOptions): Promise<void> {
-    const signal = checkSignal('sent', options, ['except'])
-    const except = options?.except === undefined ? undefined : keyBytes(options.except)
-    await this.#link.call('sent', { signal }, except)
+    const reader = new OptionReader('sent options', options, ['signal', 'except', 'exceptActions'])
+    const [signal, actions] = [reader.signal('signal'), reader.boolean('exceptActions', false)]
+    reader.finish()
+    const key = options?.except === undefined ? undefined : keyBytes(options.except)
+    await this.#link.call('sent', { signal }, { key, actions })
   }
 
   addPart(part: DevicePart): () => void {

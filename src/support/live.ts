@@ -92,3 +92,19 @@ export function cell<Value>(first: Value): Cell<Value> {
     }
   }
 }
+
+/** Resolves as soon as the condition holds for the live value, or the signal has aborted. */
+export function until<Value>(
+  source: Live<Value>,
+  holds: (value: Value) => boolean,
+  signal: AbortSignal
+): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const end = (): void => resolve()
+  const unsubscribe = source.subscribe(value => (holds(value) || signal.aborted) && end())
+  signal.addEventListener('abort', end)
+  return promise.finally(() => {
+    signal.removeEventListener('abort', end)
+    unsubscribe()
+  })
+}

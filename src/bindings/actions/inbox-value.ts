@@ -62,7 +62,7 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
     const { list, isMarked } = decoded(value)
     const isFromBackup = (): boolean =>
       dot === formatDot(backupDot(peerId as PeerId, requestId as RequestId))
-    const isRestored = list.some(waitsForWrites) && isFromBackup()
+    const isRestored = list.some(({ held, waitsFor }) => held ?? waitsFor) && isFromBackup()
     return { list: isRestored ? list.map(afterRestore) : list, isMarked }
   })
   const actions = mergedInbox(read.map(({ list }) => list))
@@ -75,16 +75,14 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
   }
 }
 
-function waitsForWrites({ held }: StoredAction): boolean {
-  return held?.length === 0
-}
-
 /**
- * A device's backup has the writes that its actions wait for, and a restore pauses the back ends
- * until all of it has arrived. The device may be gone, and would then never lift its marks.
+ * A device's backup has the writes that its actions wait for, and an import merges those first. The
+ * device may be gone, and would then never lift a mark. But no backup has the files.
  */
 function afterRestore(action: StoredAction): StoredAction {
-  return waitsForWrites(action) ? lifted(action) : action
+  const { held, waitsFor } = action
+  if (held?.length === 0) return lifted(action)
+  return waitsFor === undefined ? action : { ...action, held: waitsFor }
 }
 
 function stubOf({ id, order, name, retries }: StoredAction): unknown {

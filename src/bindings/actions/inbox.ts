@@ -6,10 +6,10 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../core/limits.ts'
 import type { CodecCollection, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
 import { actionsName, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import type { Live } from '../../support/live.ts'
-import type { Surroundings } from '../../support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec } from './inbox-value.ts'
 import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
@@ -19,8 +19,6 @@ type List = readonly StoredAction[]
 /** An action on its way into the inbox. */
 export interface Addition {
   readonly action: StoredAction
-  /** The kinds of parts whose unsent work it waits for. */
-  readonly kinds: readonly string[]
   /** The id of a refused action whose place it takes. It is not added if that one has gone. */
   readonly replaces: string | undefined
 }
@@ -31,11 +29,13 @@ export class Inbox {
   readonly earlierWork: EarlierWork
   readonly #entries: CodecCollection<List>
   readonly #sender: string
+  readonly #sync: Live<SyncState>
+  readonly #signal: AbortSignal
   /** The actions that share the next write, because each write has the whole entry. */
   #next: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
   #lastLook: Promise<unknown> = Promise.resolve()
 
-  constructor(peer: Peer, surroundings: Surroundings, sender: string) {
+  constructor(peer: Peer, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
     this.#entries = peer
       .collection<List>(actionsName, { codec: pageCodec, merge: mergedInbox })
@@ -43,7 +43,14 @@ export class Inbox {
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)
-    this.earlierWork = new EarlierWork(peer, surroundings, this.key)
+    this.earlierWork = new EarlierWork(peer)
+    this.#sync = peer.sync({ key: this.key })
+    this.#signal = signal
+  }
+
+  /** True if the server has all that this device has written, so no action waits here. */
+  get isSent(): boolean {
+    return this.#sync.snapshot() === 'on the server'
   }
 
   /** Resolves when the action is stored. */
@@ -61,21 +68,19 @@ export class Inbox {
   }
 
   async remove(ids: ReadonlySet<string>): Promise<void> {
-    await this.#entries.update(this.#sender, list =>
-      list?.some(({ id }) => ids.has(id)) === true
-        ? list.filter(({ id }) => !ids.has(id))
-        : undefined
+    await this.#change([], list =>
+      list.some(({ id }) => ids.has(id)) ? list.filter(({ id }) => !ids.has(id)) : list
     )
   }
 
-  /** Takes the marks off these held actions. */
-  async lift(ids: ReadonlySet<string>): Promise<void> {
-    const isMeant = ({ id, held }: StoredAction): boolean => held !== undefined && ids.has(id)
-    await this.#entries.update(this.#sender, list =>
-      list?.some(isMeant) === true
-        ? list.map(action => (isMeant(action) ? lifted(action) : action))
-        : undefined
-    )
+  /** Takes off the marks of a page of 0.4.0. The outbox then waits for what they stood for. */
+  async lift(): Promise<void> {
+    const held = this.#shown.filter(isHeld).map(awaiting)
+    await this.#change(held, list => (list.some(isHeld) ? list.map(awaiting) : list))
+  }
+
+  get #shown(): List {
+    return this.live.snapshot().value ?? []
   }
 
   async #addNext(before: Promise<unknown>): Promise<List> {
@@ -84,33 +89,55 @@ export class Inbox {
     const look = before.then(async () => {
       additions.push(...(this.#next?.additions ?? []))
       this.#next = undefined
-      const isBehindHeld = this.live.snapshot().value?.at(-1)?.held !== undefined
-      return !isBehindHeld && this.earlierWork.areWritesSent()
+      await this.earlierWork.handedOver(this.#signal)
     })
     this.#lastLook = look
-    const areWritesSent = await look
-    const marked = additions.map(({ action, kinds, replaces }) => ({
-      action: areWritesSent && kinds.length === 0 ? action : { ...action, held: kinds },
-      replaces
-    }))
+    await look
+    const added = additions.map(({ action }) => action)
     let written: List = []
     try {
-      await this.#entries.update(this.#sender, (list = []) => {
-        written = withActions(list, marked)
-        return written === list ? undefined : written
-      })
+      await this.#change(added, list => (written = withActions(list, additions)))
     } catch (error) {
       if (!isStoreError(error) || error.code !== 'ERR_NOT_KNOWN_YET') throw error
       // Offline, on a device that has never read its entry. Whatever that has becomes a sibling.
-      written = withActions(this.live.snapshot().value ?? [], marked)
-      await this.#entries.put(this.#sender, null, written)
+      written = withActions(this.#shown, additions)
+      await this.#entries.put(this.#sender, null, written, optionsFor(written))
     }
     return written
   }
+
+  /**
+   * `change` returns its list if there is nothing to write. The actions that the server has lose
+   * their `waitsFor`, or this write would wait for the files that were added since.
+   */
+  async #change(added: List, change: (list: List) => List): Promise<void> {
+    const sent = new Set(this.isSent ? this.#shown.filter(waitsForParts).map(({ id }) => id) : [])
+    const unsent = [...this.#shown.filter(({ id }) => !sent.has(id)), ...added]
+    const write = (list: List = []): List | undefined => {
+      const changed = change(list)
+      if (changed === list) return undefined
+      return changed.map(action => (sent.has(action.id) ? withoutWait(action) : action))
+    }
+    await this.#entries.update(this.#sender, write, optionsFor(unsent))
+  }
+}
+
+export const isHeld = ({ held }: StoredAction): boolean => held !== undefined
+const waitsForParts = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
+const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
+
+function awaiting(action: StoredAction): StoredAction {
+  const { held = [] } = action
+  return { ...lifted(action), ...(held.length > 0 && { waitsFor: held }) }
+}
+
+/** An upload can take an hour, so no call waits for the acknowledgement of a write behind it. */
+function optionsFor(list: List): { readonly until: 'saved here' } | undefined {
+  return list.some(waitsForParts) ? { until: 'saved here' } : undefined
 }
 
 /** Adds actions until one has no room. Those behind it may depend on it, so they stay out too. */
-function withActions(list: List, additions: readonly Omit<Addition, 'kinds'>[]): List {
+function withActions(list: List, additions: readonly Addition[]): List {
   const longer = [...list]
   let isChanged = false
   let bytes = anyJson.encode(list).length

@@ -10,7 +10,7 @@ import { pause, type Surroundings } from '../../support/surroundings.ts'
 import { following, until } from '../parts/work.ts'
 import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
-import { Inbox } from './inbox.ts'
+import { Inbox, isHeld } from './inbox.ts'
 import {
   anyJson,
   isId,
@@ -50,8 +50,8 @@ export class PageActions implements Actions {
 
   constructor(surroundings: Surroundings, peer: Peer, sender: string) {
     this.#surroundings = surroundings
-    this.#inbox = new Inbox(peer, surroundings, sender)
     const { signal } = endingWith(peer)
+    this.#inbox = new Inbox(peer, sender, signal)
     this.#signal = signal
     this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
     const work = workOfActions({
@@ -115,7 +115,8 @@ export class PageActions implements Actions {
       const kinds = this.#inbox.earlierWork
         .kindsWithWork()
         .filter(kind => waitsForFiles || kind !== 'file')
-      await this.#inbox.add({ action, kinds, replaces })
+      const waitsFor = kinds.length > 0 && { waitsFor: kinds }
+      await this.#inbox.add({ action: { ...action, ...waitsFor }, replaces })
       return id
     } finally {
       this.#sending.delete(id)
@@ -183,7 +184,7 @@ export class PageActions implements Actions {
     this.#isSaving.set(this.#sending.size > 0)
     this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
-    if (!this.#isLifting) void this.#liftMarks()
+    if (!this.#isLifting && stored.some(isHeld)) void this.#liftMarks()
   }
 
   /** A stub whose input this tab does not know is on no screen, and only waits to be removed. */
@@ -194,25 +195,14 @@ export class PageActions implements Actions {
     return this.#whole.get(action.id) ?? (moved && { ...rest, input: moved.input })
   }
 
-  /** Any tab lifts the marks, so they also go after a reload. */
+  /** A page of 0.4.0 may have left actions that wait for a second write. */
   async #liftMarks(): Promise<void> {
-    const signal = this.#signal
-    const heldNow = (): readonly StoredAction[] =>
-      (this.#inbox.live.snapshot().value ?? []).filter(({ held }) => held !== undefined)
+    const hasMarks = (): boolean => this.#inbox.live.snapshot().value?.some(isHeld) === true
     this.#isLifting = true
-    for (let held = heldNow(); held.length > 0 && !signal.aborted; held = heldNow()) {
-      // A like that waits for no file must not wait for the video of the action behind it.
-      const kinds = held[0]?.held ?? []
-      const ready = held.filter(action => action.held?.every(kind => kinds.includes(kind)))
-      const ids = new Set(ready.map(({ id }) => id))
-      try {
-        await this.#inbox.earlierWork.sent(kinds, signal)
-        await this.#inbox.lift(ids)
-      } catch {
-        // The state has the inbox's errors, and an action that stays held has lost nothing.
-      }
-      if (heldNow().some(({ id }) => ids.has(id)))
-        await pause(this.#surroundings, liftAgainMs, signal)
+    while (hasMarks() && !this.#signal.aborted) {
+      // The state has the inbox's errors, and an action that stays held has lost nothing.
+      await this.#inbox.lift().catch(() => undefined)
+      if (hasMarks()) await pause(this.#surroundings, liftAgainMs, this.#signal)
     }
     this.#isLifting = false
   }
@@ -239,8 +229,8 @@ export class PageActions implements Actions {
 
   /** After a reload, an app may open its files only on the screen that adds them. */
   #errorIfNotOpen(first: StoredAction | undefined): StoreError | undefined {
-    const kind = this.#inbox.earlierWork.notOpen(first?.held ?? [])
-    if (first === undefined || kind === undefined) return undefined
+    const kind = this.#inbox.earlierWork.notOpen(first?.waitsFor ?? [])
+    if (first === undefined || kind === undefined || this.#inbox.isSent) return undefined
     const [{ id, name }, { error }] = [first, this.#state]
     if (error?.details['id'] === id && error.code === 'ERR_USAGE') return error
     const message =
@@ -268,7 +258,8 @@ export class PageActions implements Actions {
   #isWorthRemoving(accepted: readonly StoredAction[]): boolean {
     const { waiting, error } = this.#state
     if (accepted.length < waiting.length) return false
-    const isNextOnItsWay = waiting.length > 0 && error === undefined && !this.#isLifting
+    const next = this.#whole.get(waiting[0]?.id ?? '')
+    const isNextOnItsWay = next !== undefined && next.waitsFor === undefined && error === undefined
     return !isNextOnItsWay || anyJson.encode(accepted).length > lingeringBytesMax
   }
 

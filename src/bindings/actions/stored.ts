@@ -15,8 +15,13 @@ export interface StoredAction {
   readonly name: string
   readonly input: unknown
   /**
-   * Is set while the action waits for the device's earlier work (`earlier-work.ts`): for its writes,
-   * and for its parts of these kinds. Release 0.3.0 ignores the field.
+   * The kinds of parts, such as `'file'`, whose earlier work it waits for. The outbox sends no value
+   * before that is through (`store/outbox/waiting-actions.ts`), so back ends need not know the field.
+   */
+  readonly waitsFor?: readonly string[]
+  /**
+   * Back ends leave such an action alone. A page of 0.4.0 sends it before its earlier writes and the
+   * work of these kinds, and takes the mark off with a second write.
    */
   readonly held?: readonly string[]
   /**
@@ -147,17 +152,20 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, held, retries } = element
+  const { id, order, name, input, waitsFor, held, retries } = element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
-  const kinds = Array.isArray(held) && held.filter(kind => typeof kind === 'string')
+  const [awaited, kinds] = [waitsFor, held].map(
+    list => Array.isArray(list) && list.filter(kind => typeof kind === 'string')
+  )
   const ids = Array.isArray(retries) && retries.slice(-retriesMax).filter(isId)
   return {
     id,
     order,
     name: shortName,
     input,
+    ...(awaited && { waitsFor: awaited }),
     ...(kinds && { held: kinds }),
     ...(ids && { retries: ids })
   }

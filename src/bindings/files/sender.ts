@@ -232,7 +232,10 @@ export class Sender {
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, ended])
     await Promise.race([
-      until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),
+      // An action may be waiting for this very file, and the sync state counts that action.
+      'sent' in peer
+        ? peer.sent({ exceptActions: true, signal }).catch(() => undefined)
+        : until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),
       pause(realSurroundings, writesWaitMs, signal)
     ])
     over.abort()

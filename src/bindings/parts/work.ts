@@ -55,18 +55,4 @@ export function following<Value>(
   return live(read(), follow, read)
 }
 
-/** Resolves as soon as the condition holds for the live value, or the signal has aborted. */
-export function until<Value>(
-  source: Live<Value>,
-  holds: (value: Value) => boolean,
-  signal: AbortSignal
-): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  const end = (): void => resolve()
-  const unsubscribe = source.subscribe(value => (holds(value) || signal.aborted) && end())
-  signal.addEventListener('abort', end)
-  return promise.finally(() => {
-    signal.removeEventListener('abort', end)
-    unsubscribe()
-  })
-}
+export { until } from '../../support/live.ts'

@@ -3,6 +3,7 @@
  * transactions and stops would lose those rows, so the stop sends them first.
  */
 import type { Peer } from '../../store/api/peer.ts'
+import { actionsName } from '../../support/action-keys.ts'
 import { holdUpStop, type BeforeStop } from '../../support/before-stop.ts'
 
 const checkEveryMs = 100
@@ -19,9 +20,14 @@ export function sendBeforeStop(peer: Peer): void {
   })
 }
 
+/** An action is no row of a table, and may be waiting for a long upload. */
+async function writesOf(peer: Peer): ReturnType<Peer['outbox']> {
+  return (await peer.outbox()).filter(({ list }) => list?.startsWith(`${actionsName}:`) !== true)
+}
+
 /** Waits while writes arrive, and gives up offline or when none has arrived for `timeoutMs`. */
 async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]): Promise<void> {
-  let unsent = await peer.outbox()
+  let unsent = await writesOf(peer)
   // An app that goes on writing must not keep its peer from stopping.
   const due = new Set(unsent.map(({ id }) => id))
   for (let [before, quietMs] = [due.size, 0]; ; quietMs += checkEveryMs) {
@@ -29,7 +35,7 @@ async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]
     if (left < before) [before, quietMs] = [left, 0]
     if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
     await new Promise(resolve => setTimeout(resolve, checkEveryMs))
-    unsent = await peer.outbox()
+    unsent = await writesOf(peer)
   }
   const writes = unsent.filter(({ state }) => state !== 'held').length
   if (writes > 0)

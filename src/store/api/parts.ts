@@ -58,7 +58,7 @@ export interface DevicePart {
   readonly work: Live<PartWork>
   /**
    * Resolves when the work that the part has now is sent, refused or in the outbox, or when the
-   * signal aborts. An action waits for that.
+   * signal aborts. An action waits for that, and if the part has no `name`, so does its `send`.
    *
    * @example await part.sent?.(AbortSignal.timeout(1000))
    */
@@ -83,6 +83,11 @@ export interface DevicePart {
 export interface SentOptions {
   /** A key whose writes are not waited for. @default none */
   readonly except?: KeyInput | undefined
+  /**
+   * Leaves out the device's actions. A part that sends its work after the writes needs that, because
+   * an action may be waiting for this very work. @default false
+   */
+  readonly exceptActions?: boolean | undefined
   /** Ends the wait with `ERR_ABORTED`. */
   readonly signal?: AbortSignal | undefined
 }
@@ -102,8 +107,8 @@ export interface PartCalls {
    */
   parts(): Live<readonly DevicePart[]>
   /**
-   * Resolves when each write that is in the outbox now is on a server, or refused. It does not wait
-   * for later writes, so it also ends while the user goes on typing.
+   * Resolves when each write that is in the outbox now is on a server, or refused. That includes
+   * actions. It does not wait for later writes, so it also ends while the user goes on typing.
    *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */

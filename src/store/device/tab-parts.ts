@@ -1,10 +1,16 @@
-/** The parts that one tab has added, and that tab's answers during a sign-out. */
+/** The parts that one tab has added, and that tab's answers to the running peer. */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { cell, type Live } from '../../support/live.ts'
+import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../api/parts.ts'
 
-export type PartsQuestion = 'verify' | 'count' | 'erase' | 'erase by force'
+/** A sign-out asks the first four. The last is answered when the work of that kind is through. */
+export type PartsQuestion =
+  | 'verify'
+  | 'count'
+  | 'erase'
+  | 'erase by force'
+  | { readonly sent: string }
 
 /** The work of one part, in a form that can cross to another tab. */
 export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'> {
@@ -53,9 +59,24 @@ export class TabParts {
     this.#added.set(parts)
   }
 
+  /** After a reload, an app may open its files late, and the answer waits for that. */
+  async #sent(kind: string): Promise<void> {
+    const signal = this.#offering?.signal ?? AbortSignal.abort()
+    const ofKind = (): readonly DevicePart[] => this.#parts.filter(part => part.kind === kind)
+    await until(this.#added, () => ofKind().length > 0, signal)
+    const parts = ofKind()
+    const ends = await Promise.allSettled(parts.map(async part => part.sent?.(signal)))
+    // An app may close its files in the moment in which they say that all is sent.
+    const isThrough = ({ work }: DevicePart, at: number): boolean =>
+      (ends[at]?.status === 'fulfilled' && !signal.aborted) || work.snapshot().unsent === 0
+    if (parts.length === 0 || !parts.every(isThrough))
+      throw new StoreError('ERR_ABORTED', `This tab cannot tell whether each ${kind} is sent.`)
+  }
+
   readonly #answer: AskParts = async question => {
+    if (typeof question === 'object') await this.#sent(question.sent)
     // Work that cannot be verified counts as delivered, as a write does.
-    if (question === 'verify')
+    else if (question === 'verify')
       await Promise.allSettled(this.#parts.map(async part => part.verify?.()))
     else if (question !== 'count')
       for (const part of this.#parts) await part.erase?.(question === 'erase by force')

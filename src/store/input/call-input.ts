@@ -28,12 +28,8 @@ export function waitOf({
 }
 
 /** The signal among the options of `call`. `others` names the options that are read elsewhere. */
-export function checkSignal(
-  call: string,
-  options: unknown,
-  others: readonly string[] = []
-): AbortSignal | undefined {
-  const reader = new OptionReader(`${call} options`, options, ['signal', ...others])
+export function checkSignal(call: string, options: unknown): AbortSignal | undefined {
+  const reader = new OptionReader(`${call} options`, options, ['signal'])
   const signal = reader.signal('signal')
   reader.finish()
   return signal

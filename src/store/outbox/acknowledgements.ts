@@ -49,12 +49,13 @@ export class Acknowledgements {
     // Only with a caller's id can the first attempt have been another call.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
       this.#takeSeenOfFirstAttempt(entry, first, receipt)
+    const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
     this.#becomeHeldOrDelivered(entry, receipt, outcome)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
-    const answer: PutOutcome = this.#steps.isDevice
+    const answer: PutOutcome = isFromOutbox
       ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
       : outcome
-    if (this.#steps.isDevice) this.#steps.callers.acknowledged(entry, answer)
+    if (isFromOutbox) this.#steps.callers.acknowledged(entry, answer)
     // The owners answer with a provisional dot if they know only the write's request id, because
     // another write has superseded it. Nothing is left to show or to send.
     if (isProvisional(dot)) return this.#steps.remove(entry)

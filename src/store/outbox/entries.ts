@@ -114,6 +114,8 @@ export class Entries implements OwnWrites {
     delivered: new StageEntries(),
     refused: new UndeliveredEntries()
   }
+  /** Hears that an entry has moved to another stage, or has left. It must change nothing. */
+  onMove: ((entry: OutboxEntry) => void) | undefined
   readonly #byKey = new InFlightMap<string, readonly OutboxEntry[]>()
   readonly #isTooOldToShow: (delivered: OutboxEntry) => boolean
   readonly #invariants: Asserting
@@ -168,6 +170,7 @@ export class Entries implements OwnWrites {
     if (others.length === 0) this.#byKey.delete(entry.name)
     else this.#byKey.set(entry.name, others)
     this.#atStageOf(entry)?.delete(entry)
+    this.onMove?.(entry)
   }
 
   /** Takes an entry to its next stage, and so into the outbox or out of it, as that stage needs. */
@@ -180,6 +183,7 @@ export class Entries implements OwnWrites {
     entry.state = state
     if (wasIn && isIn) this.#atStageOf(entry)?.add(entry)
     else if (isIn) this.add(entry)
+    this.onMove?.(entry)
   }
 
   /** Shows this record in place of the write of an acknowledged entry. */
@@ -196,6 +200,28 @@ export class Entries implements OwnWrites {
     return [this.at.waiting, this.at.held, this.at.refused]
       .flatMap(({ entries }) => [...entries.values()])
       .sort(byNumber)
+  }
+
+  /** The entries that are on their way to a server. */
+  unsent(): readonly OutboxEntry[] {
+    return [...this.at.waiting.entries.values(), ...this.at.held.entries.values()]
+  }
+
+  isUnsent(entry: OutboxEntry): boolean {
+    return (entry.stage === 'waiting' || entry.stage === 'held') && this.contains(entry)
+  }
+
+  /**
+   * Returns a check that those awaited writes which are unsent now are on a server or refused, in
+   * whatever version.
+   */
+  checkOfSent(isAwaited: (entry: OutboxEntry) => boolean): () => boolean {
+    const awaited = this.unsent().filter(isAwaited)
+    return () => {
+      while (awaited.length > 0 && !this.isUnsent(latestOf(awaited.at(-1) as OutboxEntry)))
+        awaited.pop()
+      return awaited.length === 0
+    }
   }
 
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
@@ -240,6 +266,14 @@ export class Entries implements OwnWrites {
   #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {
     return isStoredStage(stage) ? this.at[stage] : undefined
   }
+}
+
+function latestOf(entry: OutboxEntry): OutboxEntry {
+  let latest = entry
+  while (latest.replacement !== undefined) latest = latest.replacement
+  // An entry that waits through a day of typing must not keep each of its versions in memory.
+  if (latest !== entry) entry.replacement = latest
+  return latest
 }
 
 function recordBytes(record: WholeRecord | undefined): number {

@@ -17,6 +17,7 @@ import {
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
+import { isInboxKey } from '../../support/action-keys.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
 import type { Mark } from './taken-calls.ts'
@@ -117,6 +118,11 @@ export class OutboxEntry implements Write {
     const { state } = this
     if (state.stage === 'refused') return state.before.echo
     return state.stage === 'waiting' ? state.echo : undefined
+  }
+
+  /** True if it has a device's actions (`waiting-actions.ts`). */
+  get isOfInbox(): boolean {
+    return isInboxKey(this.name)
   }
 
   /** Bytes of its key and value. */

@@ -7,12 +7,14 @@
  * hide them. This file lets a write in, and keeps its row and the local view in step with it.
  * `README.md` in this folder follows one edit all the way, and names the files of the other steps.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
 import { outboxBytesMax, outboxWritesMax, siblingsMax } from '../../core/limits.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
+import { isInboxKey } from '../../support/action-keys.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
@@ -37,6 +39,7 @@ import { forgetOldest, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
+import { WaitingActions } from './waiting-actions.ts'
 
 /** What the outbox tells the local view. */
 export interface OutboxView {
@@ -72,6 +75,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly failed: FailedWrites
   readonly delivered: DeliveredWrites
   readonly taken: TakenCalls
+  readonly actions: WaitingActions
   view: OutboxView | undefined
   showing: Promise<unknown> | undefined
   /**
@@ -122,6 +126,8 @@ export class Outbox implements Overlay, SendingOutbox {
       this.invariants
     )
     this.#sender = new Sender(parts, this)
+    this.actions = new WaitingActions(parts, this.entries, name => this.#sender.wake(name, true))
+    this.entries.onMove = entry => this.actions.moved(entry)
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
       entries: this.entries,
@@ -171,6 +177,8 @@ export class Outbox implements Overlay, SendingOutbox {
       else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
     }
     this.failed.ticketChanged()
+    for (const entry of [...this.entries.at.waiting.entries.values()])
+      if (entry.isOfInbox) this.actions.holdsBack(entry)
     connectivity.onChange(() => {
       this.#sender.restart()
       this.#callers.answerAllDue()
@@ -186,6 +194,7 @@ export class Outbox implements Overlay, SendingOutbox {
   async stop(reason: StoreError): Promise<void> {
     this.#stopReason ??= reason
     this.#sender.stop()
+    this.actions.stop()
     await this.#rows.flushed()
     this.#callers.stop(reason)
     this.onNews?.()
@@ -197,6 +206,7 @@ export class Outbox implements Overlay, SendingOutbox {
   #halt(error: StoreError): void {
     this.#stopReason = error
     this.#sender.stop()
+    this.actions.stop()
     this.#callers.stop(error)
     this.#parts.driver.halt(error)
   }
@@ -205,13 +215,14 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * True for a write that goes through the outbox. A client has no replica, so it needs the outbox
-   * even for `w: 1`.
+   * even for `w: 1`. An action that waits for a file needs it on any peer.
    */
-  takes(key: Uint8Array, { named, sloppy, w }: CheckedRequestOptions): boolean {
-    if (!this.isDevice || !sloppy) return false
+  takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
     const { protocol, connectivity } = this.#parts
     // A departure hands over the replica and not the outbox, so a write in it would stay behind.
-    if (protocol.isLeaving) return false
+    if (!sloppy || protocol.isLeaving) return false
+    if (until === 'saved here' && isInboxKey(toMapKey(key))) return true
+    if (!this.isDevice) return false
     if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
     // The replica of a peer that is the whole cluster is all the disk that a write needs.
     const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
@@ -246,6 +257,8 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
+    // Also offline, so that an action waits for the work before it, and not for later work.
+    if (entry.isOfInbox) this.actions.holdsBack(entry)
     this.#sender.wake(entry.name, true)
     // A row waits for the acknowledgement only in a stream of calls that do not wait for their rows.
     // A user's edit beside a backlog is no such stream.
@@ -323,6 +336,7 @@ export class Outbox implements Overlay, SendingOutbox {
       .of(entry.name)
       .filter(other => other.stage === 'waiting' && other.isReplaceable)
       .filter(other => !other.mayBeStoredElsewhere && entry.hasSeen(other))
+      .filter(other => !entry.isOfInbox || this.actions.mayReplace(other, entry))
   }
 
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {

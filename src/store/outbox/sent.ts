@@ -3,11 +3,10 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted, within } from '../runtime/wait.ts'
-import type { OutboxEntry } from './entry.ts'
 import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
 
-/** The outbox has news when it is empty. While a user types, it may never be. */
+/** The outbox has news when it is empty. While a user types or an action waits, it is not. */
 const lookEveryMs = 250
 
 interface SendingPeer {
@@ -18,16 +17,21 @@ interface SendingPeer {
   mustRun(): void
 }
 
+/** The writes that a caller does not wait for. */
+export interface NotAwaited {
+  readonly key: Uint8Array | undefined
+  readonly actions: boolean
+}
+
 export async function untilSent(
   peer: SendingPeer,
-  except: Uint8Array | undefined,
+  except: NotAwaited,
   signal: AbortSignal | undefined
 ): Promise<void> {
   const { outbox } = peer
-  const { waiting, held } = outbox.entries.at
-  const left = except && toMapKey(except)
-  const awaited = [...waiting.entries.values(), ...held.entries.values()].filter(
-    ({ name }) => name !== left
+  const left = except.key && toMapKey(except.key)
+  const areSent = outbox.entries.checkOfSent(
+    ({ name, isOfInbox }) => name !== left && !(except.actions && isOfInbox)
   )
   let wake = (): void => undefined
   const unsubscribe = peer.sync.onNews(() => wake())
@@ -40,8 +44,7 @@ export async function untilSent(
         })
       // After a lost storage, the next run has the writes that are left.
       if (peer.outbox !== outbox) return await untilSent(peer, except, signal)
-      while (awaited.length > 0 && !isUnsent(awaited.at(-1) as OutboxEntry, outbox)) awaited.pop()
-      if (awaited.length === 0) return
+      if (areSent()) return
       await untilAborted([signal, peer.stopped], () =>
         within(peer.run.clock, lookEveryMs, done => (wake = done))
       )
@@ -50,12 +53,4 @@ export async function untilSent(
     wake()
     unsubscribe()
   }
-}
-
-function isUnsent(entry: OutboxEntry, { entries }: Outbox): boolean {
-  let latest = entry
-  while (latest.replacement !== undefined) latest = latest.replacement
-  // An entry that waits through a day of typing must not keep each of its versions in memory.
-  if (latest !== entry) entry.replacement = latest
-  return (latest.stage === 'waiting' || latest.stage === 'held') && entries.contains(latest)
 }

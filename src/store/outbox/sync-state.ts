@@ -336,6 +336,9 @@ export class SyncStates {
     for (const stage of ['refused', 'waiting', 'held'] as const)
       for (const { key } of this.#entriesAt(stage, scope))
         yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
+    for (const [{ key }, { names }] of this.#peer.outbox.actions.earlierScopes)
+      if (scope === undefined || names.has(scope.id))
+        yield { state: this.#stateOfUnsent(key), scopes: scope ? [scope.id] : [...names] }
   }
 
   /** For a key or a list, one entry is enough. It is found without a walk through the outbox. */

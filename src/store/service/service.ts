@@ -25,7 +25,7 @@ import {
   type TabCall
 } from '../input/options.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
-import { untilSent } from '../outbox/sent.ts'
+import { untilSent, type NotAwaited } from '../outbox/sent.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
@@ -154,7 +154,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)
     },
-    sent: ({ signal }: Caller, except: Uint8Array | undefined) => untilSent(peer, except, signal),
+    sent: ({ signal }: Caller, except: NotAwaited) => untilSent(peer, except, signal),
     refused: (caller: AskedCaller<RefusalNews>) =>
       notifying(caller, tell => peer.sync.onNews(refusalNews(() => peer.outbox.entries, tell))),
     decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {

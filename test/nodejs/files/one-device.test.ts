@@ -50,6 +50,49 @@ test('an action waits for the file before it, and one that waits for no file doe
   expect(runs).toEqual(['like', 'with its file'])
 })
 
+test('a like is not held up by the video of the action behind it', async () => {
+  const { state, peer, actions, files, runs } = await phone()
+  state.away.add('ada')
+  peer.cutNetwork(true)
+  const like = await actions.send('like', null)
+  await actions.send('submit', await files.add('board:1', blobOf(1000)))
+  peer.cutNetwork(false)
+  await actions.answer(like)
+  expect(runs).toEqual(['like'])
+})
+
+test('a refused action whose file has arrived makes no later one wait for other files', async () => {
+  const { state, peer, actions, files, runs } = await phone()
+  state.away.add('ada')
+  await files.add('board:1', blobOf(1000))
+  const id = await actions.send('cheat', null)
+  state.away.clear()
+  await Promise.all([actions.answer(id), peer.sent()])
+  state.away.add('ada')
+  await files.add('board:1', blobOf(1000))
+  await actions.answer(await actions.send('like', null, { waitForFiles: false }))
+  expect(runs).toEqual(['like'])
+})
+
+test.for(['a device', 'a server'])(
+  'an action of %s is sent after its file, and then needs its sender no more',
+  async kind => {
+    const { state, testing, peer: device, open, runs } = await phone()
+    const peer = kind === 'a device' ? device : testing.server
+    const files = await open('bob', { peer })
+    state.away.add('bob')
+    await actionsOf(peer, 'ada').send('submit', await files.add('board:1', blobOf(1000)))
+    expect(peer.sync().snapshot()).toBe('saved here')
+    state.away.clear()
+    await sent(files)
+    await files.close()
+    await peer.sent()
+    device.cutNetwork(true)
+    await until(() => runs.length > 0)
+    expect(runs).toEqual(['with its file'])
+  }
+)
+
 /** Ada copies a photo that Bob has yet to upload, and sends an action that needs the copy. */
 async function actionBehindCopy() {
   const device = await phone()
@@ -79,14 +122,15 @@ test('a copy whose source does not come is listed after a minute, and the action
   expect(runs).toEqual(['without its file'])
 })
 
-test('an action stays held while the files are closed, and goes on when they open', async () => {
+test('an action stays unsent while the files are closed, and goes on when they open', async () => {
   const { state, peer, actions, files, open, runs } = await phone()
   state.away.add('ada')
   const id = await actions.send('submit', await files.add('board:1', blobOf(1000)))
   await files.close()
   state.away.clear()
   expect(actions.live().snapshot().error).toMatchObject(code('ERR_USAGE'))
-  await peer.sent()
+  await peer.sent({ exceptActions: true })
+  expect(peer.sync().snapshot()).toBe('saved here')
   await open('ada', { peer })
   await actions.answer(id)
   expect(runs).toEqual(['with its file'])

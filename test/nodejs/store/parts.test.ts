@@ -1,5 +1,6 @@
 /** A sign-out asks the parts of all tabs, whichever tab calls it. */
 import { expect, test } from 'vitest'
+import { actionsOf } from '../../../src/entry/actions.ts'
 import type { DevicePart, PartWork } from '../../../src/entry/nodejs.ts'
 import { cell } from '../../../src/support/live.ts'
 import { errorOf } from '../../setup/peers.ts'
@@ -61,6 +62,26 @@ test('the next leader knows the parts of a tab, but not one that was taken away'
   expect(details).toEqual({ total: 3, keys: 3, refused: 0, writes: 0, scans: 3 })
   expect(follower.stopped().snapshot()).toBeUndefined()
 })
+
+test.each([0, 1])(
+  'an action of tab %i waits for a part, and any tab can answer for it',
+  async at => {
+    const tabs = await twoTabs()
+    const [sender, other] = at === 0 ? tabs : ([tabs[1], tabs[0]] as const)
+    const { part } = partWith('scan', 'scans', 1)
+    const [asked, scanned] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    // This tab never answers, like one that is frozen.
+    sender.addPart({ ...part, sent: () => new Promise(() => undefined) })
+    await actionsOf(sender, 'ada').send('submit', null)
+    other.addPart({ ...part, sent: () => (asked.resolve(), scanned.promise) })
+    await asked.promise
+    expect(await other.outbox()).toMatchObject([{ state: 'waiting' }])
+    expect(tabs.map(tab => tab.sync().snapshot())).not.toContain('on the server')
+    scanned.resolve()
+    await sender.sent()
+    expect(await other.outbox()).toEqual([])
+  }
+)
 
 test('what is no part is refused', async () => {
   const [leader] = await twoTabs()

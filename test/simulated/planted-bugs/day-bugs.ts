@@ -14,7 +14,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'action-waits-for-no-part',
     breaks: 'an action runs before its photo is there',
-    file: 'bindings/actions/earlier-work.ts',
+    file: 'store/device/tab-parts.ts',
     find: 'async part => part.sent?.(signal)',
     replace: 'async part => part.kind',
     day: true,

@@ -4,7 +4,8 @@ import { z } from 'zod'
 import { defineAction } from '../../../src/bindings/actions/definition.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
 import { toMapKey } from '../../../src/core/bytes/bytes.ts'
-import { text, type Peer } from '../../../src/entry/public.ts'
+import { text, type Live, type Peer, type SyncState } from '../../../src/entry/public.ts'
+import { inboxGroupOf, inboxList, senderOf } from '../../../src/support/action-keys.ts'
 import { Stage } from './stage.ts'
 
 const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })
@@ -94,6 +95,86 @@ test('an action does not wait for a user who never stops typing', async () => {
     )
   })
   expect(read).toEqual([expect.stringMatching(/^Soup/)])
+})
+
+function onTheServer(state: Live<SyncState>): Promise<unknown> {
+  return new Promise(resolve => state.subscribe(now => now === 'on the server' && resolve(now)))
+}
+
+const words: Record<string, (peer: Peer) => Promise<unknown>> = {
+  'its peer': peer => onTheServer(peer.sync()),
+  'the list before it': peer => onTheServer(peer.sync({ list: 'recipes:0' })),
+  'the key before it': peer => onTheServer(peer.sync({ key: ['recipes', 'soup'] })),
+  'sent()': peer => peer.sent()
+}
+
+test.for(Object.entries(words).flatMap(word => [false, true].map(is => [...word, is] as const)))(
+  'an action runs without its device once %s says "on the server" (%#)',
+  async ([, word, isReloaded]) => {
+    const { cluster, device, read, actions } = await publishing()
+    cluster.network.isolate(device)
+    await cluster.run(30_000)
+    await cluster.ask(device, async peer => {
+      await editOthers(peer)
+      await recipesOf(peer).put('soup', 'Soup')
+      await actions().send('publish', null)
+    })
+    if (isReloaded) {
+      // This page does not open its actions.
+      cluster.peer(device).onStart = () => undefined
+      cluster.crash(device)
+      cluster.start(device)
+      await cluster.run(1000)
+    }
+    cluster.network.reconnect(device)
+    await cluster.ask(device, async peer => {
+      await word(peer)
+      cluster.network.isolate(device)
+    })
+    await cluster.run(10_000)
+    expect(read).toEqual(['Soup'])
+  }
+)
+
+test('actions get through while their user goes on writing and sending', async () => {
+  const { stage, cluster, device, read, actions } = await publishing()
+  const { peer, surroundings } = stage.process(device) ?? expect.unreachable()
+  let edits = 0
+  const editAndPublish = (): void => {
+    if (read.length > 0) return
+    surroundings.schedule(1, editAndPublish)
+    void recipesOf(peer)
+      .put(edits === 0 ? 'soup' : `${edits}`, `Soup ${edits++}`, { until: 'saved here' })
+      .then(() => actions().send('publish', null))
+  }
+  await cluster.ask(device, async () => editAndPublish())
+  await cluster.runUntil(() => read.length > 0 || edits > 900)
+  expect(read[0]).toBe('Soup 0')
+})
+
+test('an action that a page of 0.4.0 has left with its mark runs when the actions are opened', async () => {
+  const { cluster, device, read } = await publishing()
+  const sender = senderOf('ada', device)
+  const held = {
+    id: '0mjq3k8z1-9f2c4e6a8b0d1f37',
+    order: 1,
+    name: 'publish',
+    input: null,
+    held: []
+  }
+  cluster.network.isolate(device)
+  await cluster.run(30_000)
+  await cluster.ask(device, async peer => {
+    await recipesOf(peer).put('soup', 'Soup')
+    await peer.put(
+      [inboxList(inboxGroupOf(sender)), sender],
+      null,
+      JSON.stringify([held, { page: 1 }])
+    )
+  })
+  cluster.network.reconnect(device)
+  await cluster.runUntil(() => read.length > 0)
+  expect(read).toEqual(['Soup'])
 })
 
 test('an action waits on the screen until its effect is there, although its answer comes first', async () => {

@@ -88,9 +88,9 @@ test('a backlog leaves the inbox in a few writes, and only its refusal stays', a
   const { stage, cluster, device, sender, actions, serve } = await staged()
   const count = 100
   const applied = new Set<number>()
-  const { peer, surroundings } = stage.process(device) ?? expect.unreachable()
+  const { peer } = stage.process(device) ?? expect.unreachable()
   const lengths = new Set<number>()
-  const { live } = new Inbox(peer, surroundings, sender)
+  const { live } = new Inbox(peer, sender, new AbortController().signal)
   await cluster.ask(device, async () => {
     await Promise.all(Array.from({ length: count }, (_, at) => actions.send('count', at)))
     live.subscribe(({ value = [] }) => lengths.add(value.length))
