@@ -4,7 +4,8 @@
  */
 import { crc32 } from '../core/bytes/crc32.ts'
 import { StoreError } from '../core/errors.ts'
-import { utf8, utf8Bytes } from './text.ts'
+import { utf8 } from './text.ts'
+import { userInKey, userOfKey } from './user-name.ts'
 
 /** The collection of the inboxes, and the room in which the back ends meet. */
 export const actionsName = '@actions'
@@ -17,23 +18,19 @@ export const stuckList = '@actions:stuck'
 export const pauseKey = '@actions:paused'
 export const pausedBy = { operator: 'operator', restore: 'restore' } as const
 
-const userBytesMax = 200
-
 /** A sender, as `user:peerId`. The user is escaped, because a grant ends at `:` and at `/`. */
 export function senderOf(user: string, peerId: string): string {
-  const isUser = typeof user === 'string' && user !== '' && user.isWellFormed()
-  if (!isUser || utf8Bytes(user) > userBytesMax)
-    throw new StoreError('ERR_OPTIONS', `A user must be a text of 1..${userBytesMax} bytes.`)
+  const escaped = userInKey(user)
   if (typeof peerId !== 'string' || !/^\w{1,128}$/.test(peerId))
     throw new StoreError('ERR_OPTIONS', 'That is no peer id. Pass the peerId of the device.')
-  return `${encodeURIComponent(user)}:${peerId}`
+  return `${escaped}:${peerId}`
 }
 
 /** The reverse of `senderOf`, or `undefined` for a text that it cannot have made. */
 export function partsOfSender(sender: string): { user: string; peerId: string } | undefined {
   const [escaped = '', peerId = ''] = sender.split(':')
   try {
-    const user = decodeURIComponent(escaped)
+    const user = userOfKey(escaped) ?? ''
     return senderOf(user, peerId) === sender ? { user, peerId } : undefined
   } catch {
     return undefined

@@ -7,6 +7,7 @@ import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { mustBeUser } from '../../support/user-name.ts'
 import { Refusal } from '../http/failures.ts'
 import { loggedIn } from '../http/login.ts'
 import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
@@ -84,7 +85,7 @@ export function sessionHandlerOn<Extra>(
 
   async function checkedLogin(request: Request, extra: Extra): Promise<HttpLogin> {
     const asking = login(request, extra)
-    await loggedIn(() => asking)
+    mustBeUser((await loggedIn(() => asking)).user)
     return (await asking) as HttpLogin
   }
 

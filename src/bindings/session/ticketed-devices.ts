@@ -3,6 +3,7 @@
  * app server knows them, and they expire with their tickets.
  */
 import type { Peer } from '../../store/api/peer.ts'
+import { userInKey } from '../../support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { Refusal } from '../http/failures.ts'
 
@@ -47,4 +48,4 @@ export class TicketedDevices {
   }
 }
 
-const listOf = (user: string): string => `@devices:${encodeURIComponent(user)}`
+const listOf = (user: string): string => `@devices:${userInKey(user)}`

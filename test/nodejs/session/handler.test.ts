@@ -106,6 +106,16 @@ test('a login that throws is told to the server, and is no end of the login', as
   expect(await told.promise).toMatchObject({ cause: { message: 'password=secret' } })
 })
 
+test('a name of 512 bytes gets tickets, and a longer one is refused at the first request', async () => {
+  const { handlerWith } = await site()
+  const user = 'ü'.repeat(256)
+  const { handle, device } = handlerWith(() => ({ user, grants: board }))
+  const peer = await device(encodeURIComponent(user))
+  await Promise.all([nextEvent(peer, 'ticket:renewed'), handle.renew(user)])
+  const answer = await handlerWith(() => ({ user: `${user}!`, grants: board })).ask('')
+  expect(await answer.text()).toContain('1..512 bytes. This one has 513.')
+})
+
 test('bad options and a bad user are refused', async () => {
   const { key, peer, handlerWith } = await site()
   const login = () => undefined
