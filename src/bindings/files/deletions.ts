@@ -1,12 +1,12 @@
 /**
  * What a device knows of deleted files. Nobody tells it of a delete, so it asks in the background
- * whenever it hands out a file from its own disk.
+ * whenever it hands out a file from its own disk. The same answer tells of a lost grant.
  */
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { isDelete, isDeleting, type News } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
 import type { KnownRows } from './known-rows.ts'
-import type { Remote } from './remote.ts'
+import type { LostGrants } from './lost-grants.ts'
 import { dropParts } from './spool.ts'
 
 const pathsMax = 4096
@@ -15,7 +15,7 @@ const checkEveryMs = 5000
 
 export interface Learning {
   readonly rows: KnownRows
-  readonly remote: Remote
+  readonly lostGrants: LostGrants
   readonly closed: AbortSignal
   readonly announce: (news: News) => void
 }
@@ -51,7 +51,7 @@ export class Deletions {
     this.changed(path)
   }
 
-  /** The result of `has` may have changed. */
+  /** The result of `has` may have changed, or the grant for the file is lost. */
   changed(path: string): void {
     for (const watcher of [...(this.#watchers.get(path) ?? [])]) watcher()
   }
@@ -67,11 +67,11 @@ export class Deletions {
   }
 
   check(path: string): void {
-    const { rows, remote, closed } = this.#parts
+    const { rows, lostGrants, closed } = this.#parts
     const isDue = performance.now() - (this.#checkedAt.get(path) ?? -Infinity) >= checkEveryMs
     if (!isDue || rows.get(path)?.isSent === false || this.#waiting.has(path)) return
     const ask = async (): Promise<void> => {
-      const { isDeleted } = await remote.state(path, closed)
+      const { isDeleted } = await lostGrants.stateOf(path)
       this.#checkedAt.set(path, performance.now())
       if (isDeleted) await this.learned(path)
     }

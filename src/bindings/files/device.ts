@@ -63,7 +63,7 @@ export interface Reason {
 /** What the tabs tell each other. After `'changed'`, a tab reads all rows again. */
 export type News =
   | { readonly kind: 'changed' | 'forgotten' }
-  | { readonly kind: 'row' | 'deleted'; readonly path: string }
+  | { readonly kind: 'row' | 'deleted' | 'forbidden'; readonly path: string }
   | { readonly kind: 'progress'; readonly path: string; readonly sentBytes: number }
   | { readonly kind: 'failed'; readonly reason: Reason }
 
@@ -80,6 +80,8 @@ export interface Upload {
 export interface Device {
   rows(): Promise<Row[]>
   read(path: string): Promise<{ readonly row: Row; readonly blob: Blob } | undefined>
+  /** Set if a blob from `read` becomes unreadable when its file is dropped. */
+  readonly lendsBlobs?: true
   /** Does nothing if the path has a row. */
   add(row: Row, blob: Blob): Promise<void>
   /** Does nothing if the path has no row. A result of `undefined` deletes the file. */

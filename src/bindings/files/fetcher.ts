@@ -2,6 +2,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
+import type { Device } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
 import type { KnownRows } from './known-rows.ts'
 import { Hasher, hashOf, storedBytes } from './pieces.ts'
@@ -14,6 +15,7 @@ const memoryBytesMax = 64 * 2 ** 20
 const downloadsMax = 4
 
 export interface Fetching {
+  readonly device: Pick<Device, 'lendsBlobs'>
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
@@ -53,7 +55,10 @@ export class Fetcher {
   }
 
   async #fromDevice(file: FileReference, isKept: boolean): Promise<Blob | undefined> {
-    const blob = await this.onDevice(file)
+    const found = await this.onDevice(file)
+    // The check below may drop the file before the app has read its blob.
+    const isCopied = this.#parts.device.lendsBlobs && !isKept && storedBytes(file) <= memoryBytesMax
+    const blob = found && isCopied ? await inMemory(found).catch(() => undefined) : found
     if (blob === undefined) return undefined
     const used = this.#parts.rows.change(file.path, row => ({
       ...row,
@@ -79,6 +84,8 @@ export class Fetcher {
     } catch (error) {
       const isDeleted = isStoreError(error) && isDeletedError(error)
       if (isDeleted && !deletions.has(source)) await deletions.learned(source)
+      // The device may have other files of that group.
+      if (isStoreError(error) && error.code === 'ERR_FORBIDDEN') deletions.check(source)
       // A move has made the copy meanwhile, and has then deleted its source.
       if (isDeleted && source !== file.path && rows.get(file.path)?.isSent === true)
         return this.#fromStorage(file, isKept, ended)
@@ -156,6 +163,8 @@ export class Fetcher {
     for (const each of this.#lent) inUse.add(each)
   }
 }
+
+const inMemory = async (blob: Blob): Promise<Blob> => new Blob([await blob.arrayBuffer()])
 
 class WrongBytes extends StoreError {
   readonly isResumed: boolean

@@ -11,7 +11,7 @@ export function liveFile(
   path: string,
   get: (signal: AbortSignal) => Promise<Blob>,
   deletions: Deletions,
-  closed: AbortSignal
+  { closed, forgotten }: { readonly closed: AbortSignal; readonly forgotten: AbortSignal }
 ): Live<FileView> {
   const load = async (set: (view: FileView) => void, left: AbortSignal): Promise<void> => {
     const signal = AbortSignal.any([left, closed])
@@ -33,6 +33,7 @@ export function liveFile(
       void load(set, AbortSignal.any([left, loading.signal]))
     }
     deletions.watch(path, loadAnew, left)
+    forgotten.addEventListener('abort', loadAnew, { signal: left })
     loadAnew()
   })
 }

@@ -7,6 +7,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { cell, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
+import { mustBeUser } from '../../support/user-name.ts'
 import { noWork, until } from '../parts/work.ts'
 import { Cache } from './cache.ts'
 import { Deletions } from './deletions.ts'
@@ -25,8 +26,9 @@ import { Fetcher } from './fetcher.ts'
 import { failedView, isPassing, liveFile } from './file-view.ts'
 import { workOfFiles } from './files-part.ts'
 import { KnownRows } from './known-rows.ts'
+import { LostGrants } from './lost-grants.ts'
 import { decrypt } from './pieces.ts'
-import { checkedReference, fileUrl, segmentOf, type FileReference } from './reference.ts'
+import { checkedReference, fileUrl, type FileReference } from './reference.ts'
 import { Remote } from './remote.ts'
 import { Review } from './review.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
@@ -64,7 +66,7 @@ function settingsOf(options: FilesOptions): Settings {
   const fileBytesMax = reader.integer('fileBytesMax', 2 ** 30, 1, 2 ** 32 - 2 ** 20)
   const cacheBytesMax = reader.integer('cacheBytesMax', 2 ** 28, 0, Number.MAX_SAFE_INTEGER)
   reader.finish()
-  segmentOf(options.user, 'user')
+  mustBeUser(options.user)
   return { ...options, fileBytesMax, cacheBytesMax }
 }
 
@@ -74,10 +76,13 @@ class DeviceFiles implements Files {
   readonly #rows: KnownRows
   readonly #cache: Cache
   readonly #deletions: Deletions
+  readonly #lostGrants: LostGrants
   readonly #fetcher: Fetcher
   readonly #taken: Work
   readonly #sender: Sender
   readonly #closed = new AbortController()
+  /** Aborts at a sign-out, and takes the files off the screen. */
+  readonly #forgotten = new AbortController()
   readonly #review: Review
   readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
   readonly #work = cell(noWork)
@@ -100,9 +105,10 @@ class DeviceFiles implements Files {
     const cache = (this.#cache = new Cache(rows, settings))
     const [remote, closed] = [new Remote(settings, device.put), this.#closed.signal]
     const announce = (news: News): void => this.#announce(news)
-    const deletions = (this.#deletions = new Deletions({ rows, remote, closed, announce }))
+    const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
+    const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
     const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
-    const fetcher = (this.#fetcher = new Fetcher(shared))
+    const fetcher = (this.#fetcher = new Fetcher({ ...shared, device }))
     const review = (this.#review = new Review(shared))
     this.#taken = new Work({ ...shared, fetcher })
     this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })
@@ -110,6 +116,7 @@ class DeviceFiles implements Files {
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
     if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
     this.#review.soon()
+    void lostGrants.checkIfDue()
   }
 
   #becomePartOf(peer: Peer): void {
@@ -123,6 +130,7 @@ class DeviceFiles implements Files {
       erase: isForced => this.#erase(isForced)
     })
     signal.addEventListener('abort', remove)
+    peer.addEventListener('ticket:renewed', () => this.#lostGrants.doubt(), { signal })
     for (const name of ['ticket:renewed', 'connection:opened'] as const)
       peer.addEventListener(name, this.#mayBeBack, { signal })
   }
@@ -130,6 +138,7 @@ class DeviceFiles implements Files {
   /** The network or the login may be back, so nothing waits for the end of its pause. */
   readonly #mayBeBack = (): void => {
     this.#review.soon()
+    void this.#lostGrants.checkIfDue()
     this.#deletions.checkWatched()
     this.#sender.wake()
   }
@@ -157,13 +166,15 @@ class DeviceFiles implements Files {
       reader.finish()
       const stored = await this.#fetcher.obtain(file, false, this.#untilClosed(signal))
       const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
+      if (this.#forgotten.signal.aborted) throw closedError()
       return blob.slice(0, blob.size, file.type)
     })
   }
 
   live(file: FileReference): Live<FileView> {
     const get = (signal: AbortSignal): Promise<Blob> => this.get(file, { signal })
-    return liveFile(file?.path, get, this.#deletions, this.#closed.signal)
+    const ends = { closed: this.#closed.signal, forgotten: this.#forgotten.signal }
+    return liveFile(file?.path, get, this.#deletions, ends)
   }
 
   keep(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void> {
@@ -264,12 +275,16 @@ class DeviceFiles implements Files {
 
   async close(): Promise<void> {
     this.#closed.abort()
+    // Of a sign-out in another tab, the peer may be the first to hear.
+    if (this.#isForgotten || this.#peer?.stopped().snapshot()?.details['isForgotten'] === true)
+      this.#forgotten.abort()
     await Promise.all([this.#sender.ended, this.#fetcher.ended()])
     this.#device.close()
   }
 
   hear(news: News): void {
     if (news.kind === 'deleted') return this.#deletions.heard(news.path)
+    if (news.kind === 'forbidden') return this.#deletions.changed(news.path)
     // The sender reads the same rows, and tells of a failure.
     if (news.kind === 'row') return void this.#rows.reread(news.path).catch(() => {})
     this.#attempt = news
@@ -280,6 +295,7 @@ class DeviceFiles implements Files {
     }
     if (news.kind === 'changed') {
       this.#rows.reread().catch(() => {})
+      void this.#lostGrants.checkIfDue()
       this.#sender.wake()
     }
     this.#show()

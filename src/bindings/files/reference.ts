@@ -1,5 +1,6 @@
 /** What an entry holds in place of a file, and the paths under which files are stored. */
 import { fromHex, toHex } from '../../core/bytes/bytes.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
 import { StoreError } from '../../core/errors.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 
@@ -49,6 +50,15 @@ export function segmentOf(name: unknown, what: string): string {
     byte => `_${toHex(Uint8Array.of(byte.charCodeAt(0)))}`
   )
 }
+
+/** A longer name would not fit the name of a folder, so its hash stands for it. */
+export function segmentOfUser(user: string): string {
+  const bytes = utf8(user)
+  return bytes.length > nameBytesMax ? `_h${toHex(sha256(bytes))}` : segmentOf(user, 'user')
+}
+
+export const isUserSegment = (segment: string): boolean =>
+  /^_h[\da-f]{64}$/.test(segment) || nameOf(segment) !== undefined
 
 /** The name of which `segment` is the only spelling, if there is one. */
 export function nameOf(segment: string): string | undefined {

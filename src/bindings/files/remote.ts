@@ -5,6 +5,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { mediaTypeOf, shortText } from './answers.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
+import { segmentOfUser } from './reference.ts'
 import { errorOf, errorOfS3, fieldsOf, foreignAnswer, otherSize } from './remote-errors.ts'
 import type { FilesOptions } from './types.ts'
 
@@ -12,6 +13,8 @@ import type { FilesOptions } from './types.ts'
 export interface FileState {
   readonly isStored: boolean
   readonly isDeleted?: boolean
+  /** The device's user may not read the file. `isStored` is then told only of the user's own. */
+  readonly isForbidden?: boolean
 }
 
 /** The handler's answer to `POST`. Without `url` and `parts`, the bytes go to the handler itself. */
@@ -45,7 +48,7 @@ const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
 const permitBytesMax = 256 * 1024
 
 export class Remote {
-  readonly #options: Pick<FilesOptions, 'url' | 'headers'>
+  readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers'>
   readonly #put: Device['put']
   /**
    * A proxy passes a request on only when it has all of it, so a break costs the part that is under
@@ -54,7 +57,7 @@ export class Remote {
   #unbrokenBytes = 4 * partBytes.first
   #partBytesMax = partBytesMax
 
-  constructor(options: Pick<FilesOptions, 'url' | 'headers'>, put: Device['put']) {
+  constructor(options: Pick<FilesOptions, 'url' | 'user' | 'headers'>, put: Device['put']) {
     this.#options = options
     this.#put = put
   }
@@ -72,6 +75,12 @@ export class Remote {
   /** Like `ask`, for a file of any user. */
   state(path: string, ended: AbortSignal): Promise<FileState> {
     return this.#permit('POST', `${this.#urlOf(path)}?state`, ended)
+  }
+
+  /** Like `state`, and tells whether the device's user may still have the file. */
+  stateForUser(path: string, ended: AbortSignal): Promise<FileState> {
+    const user = segmentOfUser(this.#options.user)
+    return this.#permit('POST', `${this.#urlOf(path)}?state&user=${user}`, ended)
   }
 
   /** A handler that knows no copies answers that the file is not stored. */
@@ -248,7 +257,9 @@ export class Remote {
 
   async #fetch(method: string, url: string, signal: AbortSignal, more = {}): Promise<Response> {
     const headers = { ...(await this.#options.headers?.()), ...more }
-    const response = await fetch(url, { method, headers, signal, credentials: 'include' })
+    // Whatever a proxy says of caching, the browser must keep no copy that outlasts a sign-out.
+    const init = { method, headers, signal, credentials: 'include', cache: 'no-store' } as const
+    const response = await fetch(url, init)
     if (!response.ok) throw errorOf(response.status, await shortText(response))
     return response
   }

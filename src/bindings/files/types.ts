@@ -11,7 +11,7 @@ export interface FilesOptions {
   readonly storage: string
   /** Where `filesHandler` is mounted, such as `'/files'`. */
   readonly url: string
-  /** The user, as the handler's `login` names them. */
+  /** The user, as the handler's `login` names them, in up to 512 bytes. */
   readonly user: string
   /**
    * Makes the files a part of this peer: its actions wait for them, and its sign-out counts and

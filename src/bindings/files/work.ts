@@ -20,6 +20,7 @@ import {
   mustFit,
   safeType,
   segmentOf,
+  segmentOfUser,
   type FileReference
 } from './reference.ts'
 import type { Remote } from './remote.ts'
@@ -155,7 +156,7 @@ export class Work {
   }
 
   #newPath(group: unknown): string {
-    return `${segmentOf(this.#parts.user, 'user')}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    return `${segmentOfUser(this.#parts.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
   }
 
   /** Work keeps its order when the clock is put back. */

@@ -52,7 +52,12 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
     },
     ...options
   })
-  const listener = nodejsListener(handle)
+  const answers: Promise<Response>[] = []
+  const listener = nodejsListener(request => {
+    const answer = handle(request)
+    answers.push(answer)
+    return answer
+  })
   const server = createServer((request, response) => {
     if (state.away.has(String(request.headers['x-user']))) return void response.destroy()
     state.methods.push(request.method ?? '')
@@ -65,6 +70,8 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
   onTestFinished(async () => {
     await Promise.all(opened.map(files => files.close()))
     server.close().closeAllConnections()
+    // A question that a device has asked in the background may still write a mark.
+    await Promise.all(answers)
     rmSync(root, { recursive: true })
   })
   const open = async (user: string, more: Partial<FilesOptions> = {}): Promise<Files> => {

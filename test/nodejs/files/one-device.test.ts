@@ -34,7 +34,8 @@ async function phone() {
   const actions = actionsOf(peer, 'ada')
   const files = await site.open('ada', { peer })
   const restore = (...lost: FileReference[]) => {
-    for (const { path } of lost) rmSync(join(site.root, 'server', path))
+    for (const { path } of lost)
+      for (const folder of ['server', 'server/.arrived']) rmSync(join(site.root, folder, path))
   }
   return { ...site, testing, peer, actions, files, runs, isStored, restore }
 }

@@ -21,7 +21,7 @@ describe.each(storages)('with %s', kind => {
       'content-length': '10',
       'content-type': 'video/mp4',
       'accept-ranges': 'bytes',
-      'cache-control': 'private, no-cache, no-transform',
+      'cache-control': 'private, no-store, no-transform',
       'content-disposition': 'inline',
       etag: expect.stringMatching(/^"\w+"$/)
     })

@@ -2,8 +2,8 @@
 import { Counts } from '../../../core/containers/counts.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
-import { missingError } from '../reference.ts'
 import type { StoredFiles } from './stored-files.ts'
+import { wraps } from './wrapped-storage.ts'
 
 /** Who downloads. All who fetch public files without a login are `undefined`. */
 type Reader = string | undefined
@@ -25,14 +25,26 @@ export class Downloads {
   async forDevice(request: Request, path: string, reader: string): Promise<Response> {
     const { storage } = this.#files
     const headers = { 'content-type': plainType }
-    if (storage.extended !== undefined && (request.method === 'HEAD' || 'write' in storage.upload))
+    const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
+    if (storage.extended !== undefined && (request.method === 'HEAD' || isDirect))
       return this.serve(request, path, reader, headers)
-    if ((await storage.extended?.isDeleted(path)) === true) throw missingError(true)
-    const found = await storage.read(path)
-    if (found === undefined) throw missingError(false)
+    const found = await this.#files.read(path)
     // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
     if (found instanceof URL) return Response.json({ url: found.href })
-    return new Response(await this.#bounded(request, reader, async () => found), { headers })
+    try {
+      // A device goes on where its download broke off, and `read` always begins at the start.
+      const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
+      const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
+      const body = await this.#bounded(request, reader, async () =>
+        range === undefined ? found : found.pipeThrough(slicing(...range))
+      )
+      if (range === undefined) return new Response(body, { headers })
+      const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
+      return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
+    } catch (error) {
+      await found.cancel().catch(() => {})
+      throw error
+    }
   }
 
   async serve(
@@ -42,8 +54,8 @@ export class Downloads {
     given: Readonly<Record<string, string>>
   ): Promise<Response> {
     const bytes = await this.#files.sizeOf(path)
-    // A path never has other bytes, so its id is a strong validator.
-    const etag = `"${path.slice(-32)}"`
+    await this.#files.mustBeGiven(path)
+    const etag = etagOf(path)
     const headers = new Headers({ ...given, etag, 'accept-ranges': 'bytes' })
     if (names(request.headers.get('if-match'), [etag]) === false)
       throw new Refusal(412, 'ERR_CONFLICT', 'The file has another ETag than If-Match names.')
@@ -80,6 +92,21 @@ export class Downloads {
       throw error
     }
   }
+}
+
+/** A path never has other bytes, so its id is a strong validator. */
+const etagOf = (path: string): string => `"${path.slice(-32)}"`
+
+function slicing(start: number, end: number): TransformStream<Uint8Array, Uint8Array> {
+  let position = 0
+  return new TransformStream({
+    transform: (part, controller) => {
+      const wanted = part.subarray(Math.max(start - position, 0), end - position)
+      position += part.length
+      if (wanted.length > 0) controller.enqueue(wanted)
+      if (position >= end) controller.terminate()
+    }
+  })
 }
 
 /** `undefined` without the header. */

@@ -52,11 +52,15 @@ export interface Selection {
 export interface Appending {
   /** How many bytes have arrived. */
   readonly offsetOf: (path: string) => Promise<number>
-  /** Keeps what arrives, and returns the new offset. With the last byte the file is stored. */
+  /**
+   * Keeps what arrives, and returns the new offset. With the last byte the file is stored, by `write`
+   * if that is given.
+   */
   readonly append: (
     file: Announced,
     offset: number,
-    body: AsyncIterable<Uint8Array>
+    body: AsyncIterable<Uint8Array>,
+    write?: (whole: AsyncIterable<Uint8Array>) => Promise<void>
   ) => Promise<number>
 }
 
@@ -83,6 +87,11 @@ export interface ExtendedStorage {
   /** Leaves a mark for good, and then takes the bytes away. */
   readonly delete: (path: string) => Promise<void>
   readonly isDeleted: (path: string) => Promise<boolean>
+  /** The marks of uploads. A restore takes one back with its file, and a removal by hand does not. */
+  readonly arrivals?: {
+    readonly has: (path: string) => Promise<boolean>
+    readonly add: (path: string) => Promise<void>
+  }
   readonly resume: Appending | Multipart
   /** The uploads that were begun in parts, of one user or of all. */
   readonly unfinished: (user?: string) => AsyncIterable<StoredFile>
@@ -96,6 +105,7 @@ export const permitMs: number = 15 * 60_000
 export const s3PartBytes: number = 5 * 2 ** 20
 /** No user's folder has a name with a dot. */
 export const marksFolder = '.deleted'
+export const arrivalsFolder = '.arrived'
 
 /** As with grants, `board:4` has the subgroups `board:4/a` and `board:4:b`, and not `board:42`. */
 export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {

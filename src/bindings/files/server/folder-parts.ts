@@ -23,7 +23,7 @@ export function folderParts(
   const abandon = (path: string): Promise<void> => rm(join(parts, path), { force: true })
   const offsetOf = async (path: string): Promise<number> => (await fileAt(parts, path))?.bytes ?? 0
 
-  const append: Appending['append'] = async (file, offset, body) => {
+  const append: Appending['append'] = async (file, offset, body, write) => {
     const draft = join(parts, file.path)
     await makeFolder(dirname(draft))
     // Written at its offset, a part that two processes take at once does no harm.
@@ -33,7 +33,7 @@ export function folderParts(
     const reached = offset + writing.bytesWritten
     if (reached < file.bytes) return reached
     try {
-      await publish(file, draft)
+      await (write === undefined ? publish(file, draft) : write(piecesOf(draft)))
     } finally {
       await abandon(file.path)
     }
@@ -41,7 +41,7 @@ export function folderParts(
   }
 
   async function publish(file: Announced, draft: string): Promise<void> {
-    const read = checked(file, createReadStream(draft, { highWaterMark: pieceBytes }))
+    const read = checked(file, piecesOf(draft))
     const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
     await Promise.all([pipeline(read, nowhere), flush(draft)])
     const target = join(root, file.path)
@@ -51,6 +51,10 @@ export function folderParts(
   }
 
   return { resume: { offsetOf, append }, unfinished: user => filesIn(parts, { user }), abandon }
+}
+
+export async function* piecesOf(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: pieceBytes })
 }
 
 async function flush(path: string): Promise<void> {

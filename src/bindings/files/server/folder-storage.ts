@@ -1,15 +1,15 @@
 /** Files in a folder of the server. A file gets its name only when it is whole and flushed. */
-import { createReadStream } from 'node:fs'
 import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { pieceBytes } from '../pieces.ts'
-import { missingError, nameOf } from '../reference.ts'
+import { isUserSegment, missingError } from '../reference.ts'
 import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
-import { isSelected, marksFolder, type FileStorage } from './file-storage.ts'
-import { checked, folderParts } from './folder-parts.ts'
+import { arrivalsFolder, isSelected, marksFolder, type FileStorage } from './file-storage.ts'
+import { checked, folderParts, piecesOf } from './folder-parts.ts'
 import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
+import { asMade } from './wrapped-storage.ts'
 
 /**
  * Keeps files in a folder, which is made if it is missing.
@@ -20,7 +20,7 @@ export function folderStorage(folder: string): FileStorage {
   if (typeof folder !== 'string' || folder === '')
     throw new StoreError('ERR_OPTIONS', 'folderStorage needs the path of a folder.')
   const root = resolve(folder)
-  const marks = join(root, marksFolder)
+  const [marks, arrivals] = [join(root, marksFolder), join(root, arrivalsFolder)]
   const sizeOf = async (path: string): Promise<number | undefined> =>
     (await fileAt(root, path))?.bytes
   const readRange = async (path: string, start: number, end: number) => {
@@ -29,11 +29,7 @@ export function folderStorage(folder: string): FileStorage {
     if (file === undefined) throw missingError(false)
     return streamOf(file, start, end)
   }
-  // A hard link would have the time of its source, and a sweep would take it for an old file.
-  async function* partsOf(path: string): AsyncGenerator<Uint8Array> {
-    yield* createReadStream(join(root, path), { highWaterMark: pieceBytes })
-  }
-  return {
+  return asMade({
     has: async path => {
       if ((await sizeOf(path)) === undefined) return false
       // The process that wrote the file may have died before it flushed the name.
@@ -57,7 +53,7 @@ export function folderStorage(folder: string): FileStorage {
     },
     deleteGroup: async group => {
       for (const user of await namesIn(root))
-        if (nameOf(user))
+        if (isUserSegment(user))
           await rm(join(root, user, group), { recursive: true, force: true }).catch(unlessMissing)
     },
     extended: {
@@ -66,17 +62,26 @@ export function folderStorage(folder: string): FileStorage {
       readRange,
       list: selection =>
         filesIn(root, { isWanted: group => isSelected(selection, group), after: selection.after }),
-      copy: (from, to) => writeWhole(root, join(root, to), partsOf(from), publishOnce),
+      // A hard link would have the time of its source, and a sweep would take it for an old file.
+      copy: (from, to) => writeWhole(root, join(root, to), piecesOf(join(root, from)), publishOnce),
       delete: async path => {
         const mark = join(marks, path)
         await makeFolder(dirname(mark))
         await writeFile(mark, '', { mode: 0o600 })
         await syncFolder(dirname(mark))
         await rm(join(root, path), { force: true })
+        await rm(join(arrivals, path), { force: true })
       },
-      isDeleted: async path => (await fileAt(marks, path)) !== undefined
+      isDeleted: async path => (await fileAt(marks, path)) !== undefined,
+      arrivals: {
+        has: async path => (await fileAt(arrivals, path)) !== undefined,
+        add: async path => {
+          await makeFolder(dirname(join(arrivals, path)))
+          await writeFile(join(arrivals, path), '', { mode: 0o600 })
+        }
+      }
     }
-  }
+  })
 }
 
 /** `Readable.toWeb` can throw after its reader has cancelled, where nobody can catch it. */

@@ -1,7 +1,7 @@
 /** A folder with the layout `user/group/id`. Whatever else lies in it is passed over. */
 import { link, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isPath, nameOf } from '../reference.ts'
+import { isPath, isUserSegment, nameOf } from '../reference.ts'
 import { namesIn, unlessMissing } from '../whole-file.ts'
 import type { StoredFile } from './file-storage.ts'
 
@@ -27,7 +27,9 @@ export async function* filesIn(
 ): AsyncGenerator<StoredFile> {
   const foldersIn = async (parent: string): Promise<string[]> =>
     (await namesIn(join(root, parent)))
-      .filter(name => nameOf(name) !== undefined && (parent === '' || isWanted(name)))
+      .filter(name =>
+        parent === '' ? isUserSegment(name) : nameOf(name) !== undefined && isWanted(name)
+      )
       .map(name => `${parent}${name}/`)
       .filter(folder => folder >= after.slice(0, folder.length))
       .sort()

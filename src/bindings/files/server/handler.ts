@@ -16,12 +16,14 @@ import {
   isDeletedError,
   isHash,
   isPath,
+  isUserSegment,
   nameOf,
   safeType,
+  segmentOfUser,
   userOf,
   type FileReference
 } from '../reference.ts'
-import { tusHeaders } from '../remote.ts'
+import { tusHeaders, type FileState } from '../remote.ts'
 import { Downloads, plainType } from './downloads.ts'
 import type { Announced } from './file-storage.ts'
 import { filesSettingsOf, type FilesHandlerOptions } from './options.ts'
@@ -67,7 +69,6 @@ export interface FilesHandler<Extra = void> {
 /** The file that a request is about. */
 interface Target {
   readonly path: string
-  readonly user: string
   readonly group: string
   readonly query: URLSearchParams
 }
@@ -117,16 +118,30 @@ export function filesHandler<Extra = void>(
     const { path, query } = target
     if (method === 'DELETE' && !query.has('upload')) return remove(target, caller)
     const group = utf8(target.group)
-    if (method === 'POST' && query.has('state')) {
-      if (!grantsKey(caller.grants, 'write', group)) mustGrantKey(caller, group, 'read')
-      return Response.json(await files.stateOf(path))
-    }
+    if (method === 'POST' && query.has('state')) return Response.json(await stateOf(target, caller))
     const isDownload = method === 'GET' || (isRead && !query.has('upload'))
     mustGrantKey(caller, group, isDownload ? 'read' : 'write')
     if (isDownload) return downloads.forDevice(request, path, caller.user)
-    if (caller.user !== target.user)
+    if (!isNamedBy(caller, userOf(path)))
       throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
     return upload(request, method, target, caller)
+  }
+
+  /** A device names its user, and drops its copy if that very user may not have the file. */
+  async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
+    const key = utf8(group)
+    const [mayWrite, isOwn] = [
+      grantsKey(caller.grants, 'write', key),
+      isNamedBy(caller, userOf(path))
+    ]
+    const mayHave =
+      grantsKey(caller.grants, 'read', key) || (mayWrite && isOwn) || settings.isPublic(group)
+    if (!mayHave && isNamedBy(caller, query.get('user'))) {
+      const state = isOwn ? await files.stateOfUpload(path) : { isStored: false }
+      return { ...state, isForbidden: true }
+    }
+    if (!mayWrite) mustGrantKey(caller, key, 'read')
+    return files.stateOf(path)
   }
 
   async function upload(
@@ -144,14 +159,14 @@ export function filesHandler<Extra = void>(
     const source = isPath(from) ? nameOf(groupOf(from)) : undefined
     if (source === undefined) throw new Refusal(400, 'ERR_USAGE', 'from is no path of a file.')
     // A copy whose answer was lost is made, whatever has become of the grant since.
-    const state = await files.stateOf(path)
+    const state = await files.stateOfUpload(path)
     if (state.isStored) return Response.json(state)
     if (!settings.isPublic(source)) mustGrantKey(caller, utf8(source), 'read')
     return Response.json(await uploads.copy(file, from))
   }
 
-  async function remove({ path, user, group }: Target, caller: Login): Promise<Response> {
-    const [{ mayDelete }, isOwn] = [settings, caller.user === user]
+  async function remove({ path, group }: Target, caller: Login): Promise<Response> {
+    const [{ mayDelete }, isOwn] = [settings, isNamedBy(caller, userOf(path))]
     const isGranted = grantsKey(caller.grants, 'write', utf8(group))
     if (isGranted && (mayDelete === 'writers' || (mayDelete === 'owner' && isOwn))) {
       countDelete(caller.user)
@@ -193,8 +208,7 @@ export function filesHandler<Extra = void>(
     const caller = isPublic ? undefined : await who()
     if (caller !== undefined) mustGrantKey(caller, utf8(group), 'read')
     const type = safeType(query.get('type') ?? '')
-    // A browser asks again before it shows a private file, so its cache follows the grants too.
-    const caching = isPublic ? `public, max-age=${publicSeconds}` : 'private, no-cache'
+    const caching = isPublic ? `public, max-age=${publicSeconds}` : privateCaching(request)
     return downloads.serve(request, path, caller?.user, {
       'content-type': type === 'text/plain' ? 'text/plain; charset=utf-8' : type,
       'content-disposition': type === plainType ? 'attachment' : 'inline',
@@ -243,10 +257,22 @@ function methodOf({ method, headers }: Request): string {
 
 function targetOf({ pathname, searchParams }: URL, mountedAt: string): Target {
   const path = pathname.slice(mountedAt.length + 1)
-  const [user, group] = isPath(path) ? [userOf(path), groupOf(path)].map(nameOf) : []
-  if (!pathname.startsWith(`${mountedAt}/`) || user === undefined || group === undefined)
+  const group = isPath(path) && isUserSegment(userOf(path)) ? nameOf(groupOf(path)) : undefined
+  if (!pathname.startsWith(`${mountedAt}/`) || group === undefined)
     throw new Refusal(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
-  return { path, user, group, query: searchParams }
+  return { path, group, query: searchParams }
+}
+
+const isNamedBy = ({ user }: Login, segment: string | null): boolean =>
+  user.isWellFormed() && segmentOfUser(user) === segment
+
+/**
+ * Back shows what a browser has stored, and asks nobody. A program that sends a token has no such
+ * button, so its cache may keep a private file if it asks again each time.
+ */
+function privateCaching({ headers }: Request): string {
+  const isBrowser = headers.has('sec-fetch-mode') || headers.has('cookie')
+  return headers.has('authorization') && !isBrowser ? 'private, no-cache' : 'private, no-store'
 }
 
 function announced(path: string, query: URLSearchParams, bytesMax: number): Announced {

@@ -2,6 +2,7 @@
 import { OptionReader } from '../../../support/option-reader.ts'
 import { groupOf, isPath, userOf } from '../reference.ts'
 import {
+  arrivalsFolder,
   isSelected,
   marksFolder,
   type FileStorage,
@@ -10,6 +11,7 @@ import {
 } from './file-storage.ts'
 import { S3Bucket, textOf, timeOf } from './s3-bucket.ts'
 import { s3Parts } from './s3-parts.ts'
+import { asMade } from './wrapped-storage.ts'
 
 /** The options of `s3Storage`. Nothing is taken from the environment. */
 export interface S3Options {
@@ -54,12 +56,12 @@ export function s3Storage(options: S3Options): FileStorage {
     const users = bucket.list('', 'CommonPrefixes', { delimiter: '/', after: userOf(after) })
     for await (const user of users) {
       const folder = bucket.keyOf(user, 'Prefix')
-      if (folder === `${marksFolder}/`) continue
+      if (folder.startsWith('.')) continue
       for await (const file of filesBelow(`${folder}${group}${hasSubgroups ? '' : '/'}`, after))
         if (isSelected(selection, groupOf(file.path))) yield file
     }
   }
-  return {
+  return asMade({
     has: async path => (await bucket.sizeOf(path)) !== undefined,
     sizes: async user => {
       const sizes = new Map<string, number>()
@@ -90,8 +92,13 @@ export function s3Storage(options: S3Options): FileStorage {
       delete: async path => {
         await bucket.putEmpty(`${marksFolder}/${path}`)
         await bucket.delete(path)
+        await bucket.delete(`${arrivalsFolder}/${path}`)
       },
-      isDeleted: async path => (await bucket.sizeOf(`${marksFolder}/${path}`)) !== undefined
+      isDeleted: async path => (await bucket.sizeOf(`${marksFolder}/${path}`)) !== undefined,
+      arrivals: {
+        has: async path => (await bucket.sizeOf(`${arrivalsFolder}/${path}`)) !== undefined,
+        add: path => bucket.putEmpty(`${arrivalsFolder}/${path}`)
+      }
     }
-  }
+  })
 }

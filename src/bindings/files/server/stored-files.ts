@@ -15,6 +15,7 @@ import {
 import type { FileState } from '../remote.ts'
 import {
   isSelected,
+  type Announced,
   type ExtendedStorage,
   type FileStorage,
   type Selection,
@@ -22,6 +23,7 @@ import {
 } from './file-storage.ts'
 import { Turns } from './turns.ts'
 import { Usage } from './usage.ts'
+import { wraps, wrapsUpload } from './wrapped-storage.ts'
 
 /** The options of `deleteGroup`. */
 export interface GroupOptions {
@@ -84,6 +86,44 @@ export class StoredFiles {
     return { isStored: true, isDeleted: true }
   }
 
+  /**
+   * For the device that sends the file. It gives a restored storage what that lacks, and must not
+   * bring back a file that the app has taken out of the folder or the bucket.
+   */
+  async stateOfUpload(path: string): Promise<FileState> {
+    const { arrivals } = this.storage.extended ?? {}
+    const [state, hasArrived] = await Promise.all([this.stateOf(path), arrivals?.has(path)])
+    // A full disk takes no mark, and the file is stored all the same. The next question tries again.
+    if (state.isStored && !state.isDeleted && !hasArrived) await arrivals?.add(path).catch(() => {})
+    return hasArrived === true ? { ...state, isStored: true } : state
+  }
+
+  /** The bytes, or their URL, by the `read` of the storage. Throws `ERR_NOT_FOUND`. */
+  async read(path: string): Promise<ReadableStream<Uint8Array> | URL> {
+    if ((await this.storage.extended?.isDeleted(path)) === true) throw missingError(true)
+    const found = await this.storage.read(path)
+    if (found === undefined) throw missingError(false)
+    return found
+  }
+
+  /** A wrapper of `read` may withhold a file, also where the bytes take another way. */
+  async mustBeGiven(path: string): Promise<void> {
+    const found = wraps(this.storage, 'read') ? await this.read(path) : undefined
+    if (!(found instanceof URL)) await found?.cancel()
+  }
+
+  async copyBytes(from: string, file: Announced): Promise<void> {
+    const { storage, extended } = this
+    const { upload } = storage
+    await this.mustBeGiven(from)
+    if (!wrapsUpload(storage)) return extended.copy(from, file.path)
+    // A wrapper of `sign` sees no bytes, but it may refuse the file.
+    if ('sign' in upload) return upload.sign(file).then(() => extended.copy(from, file.path))
+    const found = await this.read(from)
+    const body = found instanceof URL ? await extended.readRange(from, 0, file.bytes) : found
+    await upload.write(file, body).finally(() => void body.cancel().catch(() => {}))
+  }
+
   /** Throws `ERR_NOT_FOUND`. */
   async sizeOf(path: string): Promise<number> {
     const { sizeOf, isDeleted } = this.extended
@@ -104,7 +144,7 @@ export class StoredFiles {
     const file = checkedReference(given)
     const path = `${userOf(file.path)}/${segmentOf(group, 'group')}/${randomHex(16)}`
     const bytes = await this.sizeOf(file.path)
-    await this.extended.copy(file.path, path)
+    await this.copyBytes(file.path, { path, bytes, hash: file.hash })
     this.usage.stored(path, bytes)
     return { ...file, path }
   }
@@ -139,7 +179,9 @@ export class StoredFiles {
     for await (const upload of this.extended.unfinished())
       if (isSelected(selection, groupOf(upload.path))) await this.delete(upload)
     // The workers share one iterator, which the first failure ends.
-    const files = this.extended.list(selection)
+    const files = wraps(this.storage, 'deleteGroup')
+      ? this.#deletedByWrapper(selection)
+      : this.extended.list(selection)
     const work = async (): Promise<void> => {
       for await (const { path, bytes } of files) {
         await this.#remove(path)
@@ -150,6 +192,15 @@ export class StoredFiles {
     for (const worker of await Promise.allSettled(Array.from({ length: deletesAtOnce }, work)))
       if (worker.status === 'rejected') throw worker.reason
     return deleted
+  }
+
+  /** The wrapper comes first, since it may archive the files or keep some. The others get marks. */
+  async *#deletedByWrapper(selection: Selection): AsyncGenerator<StoredFile> {
+    const files: StoredFile[] = []
+    for await (const file of this.extended.list(selection)) files.push(file)
+    for (const group of new Set([selection.group, ...files.map(({ path }) => groupOf(path))]))
+      await this.storage.deleteGroup(group)
+    for (const file of files) if (!(await this.storage.has(file.path))) yield file
   }
 
   async #remove(path: string): Promise<void> {

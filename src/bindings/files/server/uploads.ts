@@ -10,6 +10,7 @@ import { missingError, userOf } from '../reference.ts'
 import { tusHeaders, type Permit } from '../remote.ts'
 import { permitMs, s3PartBytes, type Announced, type Appending } from './file-storage.ts'
 import type { StoredFiles } from './stored-files.ts'
+import { wrapsUpload } from './wrapped-storage.ts'
 
 const uploadsOfUserMax = 8
 /** Between two of its requests, an upload keeps its room for so long. */
@@ -43,7 +44,8 @@ export class Uploads {
         return { isStored: false, ...(isResumable && { offset: await this.#offsetOf(file) }) }
       }
       await usage.reserve(file, permitMs)
-      if (resume !== undefined && 'signParts' in resume && file.bytes > s3PartBytes) {
+      const isInParts = file.bytes > s3PartBytes && !wrapsUpload(storage)
+      if (resume !== undefined && 'signParts' in resume && isInParts) {
         const signed = await resume.signParts(file)
         if (signed === 'not allowed') this.#reportParts()
         else return signed.parts.length > 0 ? { isStored: false, ...signed } : this.#stored(file)
@@ -62,8 +64,8 @@ export class Uploads {
           'The file has another size than its reference.'
         )
       await files.usage.reserve(file, Infinity)
-      await this.#counted(file, () => files.extended.copy(from, file.path)).catch(
-        (error: unknown) => this.#failed(file, error)
+      await this.#counted(file, () => files.copyBytes(from, file)).catch((error: unknown) =>
+        this.#failed(file, error)
       )
       return this.#stored(file)
     })
@@ -96,7 +98,7 @@ export class Uploads {
         throw new Refusal(409, 'ERR_CONFLICT', `The upload goes on at the byte ${known}.`)
       await usage.reserve(file, Infinity)
       const body = partsOf(request, this.#silenceMs, overtaken)
-      const reached = await this.#counted(file, () => this.#appending.append(file, known, body))
+      const reached = await this.#counted(file, () => this.#append(file, known, body))
         // Only an upload that has bytes here needs its room.
         .finally(() => usage.hold(file.path, known > 0 ? pauseMs : 0))
       if (reached > 0) usage.hold(file.path, pauseMs)
@@ -115,6 +117,13 @@ export class Uploads {
       if (await files.storage.has(path)) files.usage.stored(path)
       else files.usage.release(path)
     })
+  }
+
+  #append(file: Announced, offset: number, body: AsyncIterable<Uint8Array>): Promise<number> {
+    const { upload } = this.#files.storage
+    return 'write' in upload && wrapsUpload({ upload })
+      ? this.#appending.append(file, offset, body, whole => upload.write(file, whole))
+      : this.#appending.append(file, offset, body)
   }
 
   get #appending(): Appending {
@@ -138,7 +147,7 @@ export class Uploads {
     this.#cleanIfDue()
     const files = this.#files
     return files.turns.run(path, async overtaken => {
-      const state = await files.stateOf(path)
+      const state = await files.stateOfUpload(path)
       if (state.isStored && !state.isDeleted) files.usage.stored(path)
       return state.isStored ? state : work(overtaken)
     })
@@ -147,7 +156,7 @@ export class Uploads {
   /** Another server may have deleted the file while it arrived. */
   #stored({ path }: Announced): Promise<Permit> {
     this.#files.usage.stored(path)
-    return this.#files.stateOf(path)
+    return this.#files.stateOfUpload(path)
   }
 
   #failed({ path }: Announced, error: unknown): never {

@@ -1,0 +1,23 @@
+/**
+ * An app may wrap the plain calls of a storage, say so that `upload.write` lets a scanner see each
+ * file. A spread, a prototype or a proxy brings `extended` along, whose calls would pass the wrapper
+ * by. So the handler takes those short cuts only beside the very calls that the storage was made with.
+ */
+import type { FileStorage } from './file-storage.ts'
+
+const plainCalls = new WeakSet<object>()
+
+const uploadOf = ({ upload }: Pick<FileStorage, 'upload'>): object =>
+  'sign' in upload ? upload.sign : upload.write
+
+/** Notes the calls of a storage that has just been made. */
+export function asMade(storage: FileStorage): FileStorage {
+  plainCalls.add(storage.read).add(storage.deleteGroup).add(uploadOf(storage))
+  return storage
+}
+
+export const wraps = (storage: FileStorage, call: 'read' | 'deleteGroup'): boolean =>
+  !plainCalls.has(storage[call])
+
+export const wrapsUpload = (storage: Pick<FileStorage, 'upload'>): boolean =>
+  !plainCalls.has(uploadOf(storage))

@@ -1,0 +1,53 @@
+/** The longest name of a user, in actions and files. */
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
+import { actionsOf, defineAction, serveActions } from '../../../src/entry/actions.ts'
+import { text } from '../../../src/entry/public.ts'
+import { testCluster } from '../../../src/entry/testing.ts'
+import { serveOn, stopMinio, storages } from './buckets.ts'
+import { blobOf, code, refusal, sent } from './file-server.ts'
+
+afterAll(stopMinio)
+
+/** 512 bytes, nearly all of which need escaping. */
+const longest = `https://idp.example/|${'ü:/'.repeat(122)}ada`
+const grants = [{ prefix: 'board', read: true, write: true }]
+
+test('an action of the longest name runs with its claim and its steps', async () => {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const takers = testing.server.collection('board', { of: text() })
+  serveActions(testing.server, {
+    take: defineAction({
+      input: z.null(),
+      decide: (_input, { claim }) => claim('the seat'),
+      apply: async (_plan, { user, step, update }) => {
+        const name = await step('name', () => user)
+        await update(takers, 'seat', () => name)
+      }
+    })
+  })
+  const peer = await testing.device({ user: longest, grants })
+  const actions = actionsOf(peer, longest)
+  await actions.answer(await actions.send('take', null))
+  expect((await takers.get('seat')).value).toBe(longest)
+  expect(() => actionsOf(peer, `${longest}!`)).toThrow(/1\.\.512 bytes. This one has 513/)
+})
+
+test.each(storages)('the longest name owns its files in %s', async kind => {
+  const other = longest.replace(/ada$/, 'ben')
+  const login = ({ headers }: Request) => ({
+    user: headers.get('x-user') === 'ada' ? longest : other,
+    grants
+  })
+  const { open, handle } = await serveOn(kind, { login })
+  const [ada, ben] = [await open('ada', { user: longest }), await open('ben', { user: other })]
+  const [photo, note] = [await ada.add('board:1', blobOf(10)), await ada.add('board:1', blobOf(9))]
+  await sent(ada)
+  expect((await ben.get(photo)).size).toBe(10)
+  await Promise.all([ben.delete(photo), ada.delete(note)])
+  expect(await refusal(ben)).toMatchObject(code('ERR_FORBIDDEN'))
+  await sent(ada)
+  expect(await handle.deleteGroup('board:1')).toEqual({ files: 1, bytes: 10 })
+  await expect(open('cyd', { user: `${longest}!` })).rejects.toThrow(/1\.\.512 bytes/)
+})
