@@ -16,6 +16,7 @@ import { clockDistrustMs } from '../../protocol/membership/server-clocks.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
 import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows } from '../disk/intact-rows.ts'
+import { confirmedByEarlierStart, plausibleStepMs } from './earlier-start.ts'
 import type { Run } from './run.ts'
 
 /**
@@ -40,6 +41,8 @@ export class Expiry {
   /** The trusted wall time less the monotonic time. */
   #offsetMs: number
   #jumpedAtMs: number | undefined
+  /** Only for the only server, once it has looked at its values. */
+  #confirmedMs: number | undefined
   #dueMs = Infinity
   #state: 'idle' | 'sweeping' | 'stopped' = 'idle'
   #cancel: () => void = () => undefined
@@ -111,16 +114,15 @@ export class Expiry {
       const rowName = row.key.slice()
       const due = parseTombstoneKey(rowName)
       if (due === undefined) continue
+      if (ringPeer.clocks.isAlone)
+        this.#confirmedMs ??= await confirmedByEarlierStart(storage, this.#startedWallMs)
       if (due.atMs > this.#nowMs() || this.#state === 'stopped') {
         nextMs = Math.min(nextMs, due.atMs)
         break
       }
       const isAgreed = due.atMs <= this.#agreedMs()
-      if (!isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone) {
-        nextMs = Math.min(nextMs, this.#nowMs() + expiryMs.sleepMax)
-        continue
-      }
-      nextMs = this.#nowMs() + expiryMs.retry
+      const mayWait = !isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone
+      nextMs = this.#nowMs() + (mayWait ? expiryMs.sleepMax : expiryMs.retry)
       if (!this.#decides(due.key)) continue
       if (!isAgreed && !ringPeer.clocks.isAlone) {
         driver.step(() => ringPeer.clocks.askAgain())
@@ -155,12 +157,12 @@ export class Expiry {
     const record = row && decodeRow(row).record
     if (record === undefined || recordExpiryMs(record) !== atMs)
       return this.#dropIfStale(key, atMs, rowName)
-    // The only server has nobody to ask. Just after its start, it deletes only what was written
-    // by the clock that it has now.
-    const isOfThisRun = record.siblings.every(
-      ({ wallTime }) => wallTimeMs(wallTime) >= Math.floor(this.#startedWallMs)
+    // The only server has nobody to ask. Just after its start, its clock must fit that of the
+    // write, or that of an earlier start.
+    const isRecent = record.siblings.every(
+      ({ wallTime }) => wallTimeMs(wallTime) >= this.#startedWallMs - plausibleStepMs
     )
-    if (atMs > this.#agreedMs() && !isOfThisRun) return
+    if (atMs > Math.max(this.#agreedMs(), this.#confirmedMs ?? 0) && !isRecent) return
     const seen = seenOf(record)
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
     const put = {

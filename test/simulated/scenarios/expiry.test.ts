@@ -114,6 +114,50 @@ test('the only server deletes what expired before its start, once its clock has 
   expect(stored(cluster)).toEqual([''])
 })
 
+describe('a job that is the only server, and runs for five seconds at a time,', () => {
+  const dayMs = 86_400_000
+  async function job(lastsMs: number) {
+    const cluster = await clusterOf(1)
+    const { clock } = cluster.peer(ada)
+    await cluster.ask(ada, peer =>
+      peer.put('key', null, 'v', { expiresAt: clock.wallMs() + lastsMs })
+    )
+    const runAfter = async (pauseMs: number): Promise<string> => {
+      await cluster.stop(ada)
+      clock.wallSkewMs += pauseMs
+      await cluster.restart(ada)
+      await cluster.run(5000)
+      return stored(cluster).join()
+    }
+    return runAfter
+  }
+
+  test('deletes what has expired since its last run', async () => {
+    const runAfter = await job(8000)
+    expect(await runAfter(9000)).toBe('')
+  })
+
+  test('deletes an old value on its day, if it runs daily', async () => {
+    const runAfter = await job(3.5 * dayMs)
+    const days = []
+    for (let day = 1; day <= 4; day++) days.push(await runAfter(dayMs))
+    expect(days).toEqual(['v', 'v', 'v', ''])
+  })
+
+  test('deletes it one run later, if it runs monthly', async () => {
+    const runAfter = await job(3.5 * dayMs)
+    expect([await runAfter(30 * dayMs), await runAfter(30 * dayMs)]).toEqual(['v', ''])
+  })
+
+  test('deletes nothing in five starts with a wrong date, nor once that is corrected', async () => {
+    const runAfter = await job(30 * dayMs)
+    const left = [await runAfter(dayMs), await runAfter(yearMs)]
+    for (let start = 0; start < 4; start++) left.push(await runAfter(60_000))
+    left.push(await runAfter(-yearMs), await runAfter(dayMs))
+    expect(new Set(left)).toEqual(new Set(['v']))
+  })
+})
+
 test('one of two servers that started with a slow clock holds up no expiry once it is set', async () => {
   const cluster = await clusterOf(2)
   const [first, second] = cluster.owners('key') as [PeerId, PeerId]
