@@ -136,12 +136,22 @@ export class Protocol {
   }
 
   /**
-   * True if these peers are only this browser, whose replica alone proves nothing. While it still
-   * lacks the key's copies, one other browser does not make up for a silent server either.
+   * True if the only owner among these peers is this browser, whose replica alone proves nothing.
+   * While it still lacks the key's copies, one other browser does not make up for a silent server
+   * either.
    */
-  isUnproven(key: Uint8Array, peers: readonly string[]): boolean {
-    if (peers.length > 2 || !peers.includes(this.peerId)) return false
-    if (!mayMissWrites(this.#peer, this.partitionOf(key))) return false
+  isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
+    if (!replied.includes(this.peerId)) return false
+    const partition = this.partitionOf(key)
+    if (!mayMissWrites(this.#peer, partition)) return false
+    // A fallback has only the writes that it has not handed over yet.
+    const owners = [
+      this.peerId,
+      ...this.#peer.rings().serving.owners(partition),
+      ...this.owners(key)
+    ]
+    const peers = replied.filter(peer => owners.includes(peer as PeerId))
+    if (peers.length > 2) return false
     const servers = this.owners(key).filter(owner => this.#peer.isDurable(owner))
     const hasNoServer = servers.length > 0 && !servers.some(server => peers.includes(server))
     return peers.length === 1 || (hasNoServer && !this.holds(key))

@@ -116,3 +116,20 @@ test('a browser that joins does not make a quorum with one stale browser', async
   cluster.withholds = withholds
   expect(await read()).toBe('owners, whole: 1,2')
 })
+
+test('a browser that has missed a write does not make a quorum with a fallback', async () => {
+  const cluster = await clusterOf(2)
+  const servers = [...cluster.peers]
+  const tabs = [await addTab(cluster, 1), await addTab(cluster, 2)]
+  const { owners } = await cluster.ask(ada, async peer => peer.place(['chat', '1']))
+  const tab = tabs.find(each => owners.includes(each)) ?? expect.unreachable()
+  await cluster.ask(ada, peer => chatOf(peer).put('1', 'hello'))
+  await cluster.run(1000)
+  cluster.withholds = ({ to, message }) =>
+    tabs.includes(to) && ['replicate', 'handoff', 'compare'].includes(message.type)
+  await cluster.ask(ada, peer => chatOf(peer).put('2', 'are you there?'))
+  cluster.partition(servers, tabs)
+  await cluster.run(12_000)
+  const { from, entries } = await cluster.ask(tab, peer => chatOf(peer).entries())
+  expect([from, entries.map(({ id }) => id)]).toEqual(['kept', ['1']])
+})
