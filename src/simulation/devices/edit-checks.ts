@@ -28,6 +28,8 @@ const expiryLagMs = 1000
 export class EditChecks {
   readonly #scene: Scene
   readonly #values: ValueChecks
+  /** Updates of what a screen has shown while it was not current. They wait for no owner. */
+  readonly #madeToKeptCopy = new WeakSet<Edit>()
 
   constructor(scene: Scene, values: ValueChecks) {
     this.#scene = scene
@@ -46,7 +48,15 @@ export class EditChecks {
       device.outage === 'offline' &&
       scene.nowMs - Math.max(device.linkChangedAtMs, page.openedAtMs) > knowsOfflineMs &&
       !device.haveTabsChangedSince(scene.nowMs - tickMs)
-    const isReady = screens.some(({ isCurrent }) => isCurrent) || (isOffline && screens.length > 0)
+    const isCurrent = screens.some(screen => screen.isCurrent)
+    const isOnScreen =
+      edit.kind === 'update' &&
+      screens.some(screen => screen.valueAt(edit) !== undefined || screen.subject.id !== undefined)
+    if (isOnScreen && !isCurrent) this.#madeToKeptCopy.add(edit)
+    // A page that has just woken up leaves an overdue value to the running peer.
+    const isTyped =
+      isOnScreen && !screens.some(each => isOverdue(each.editsAt(edit), scene.nowMs + 1))
+    const isReady = isTyped || isCurrent || (isOffline && screens.length > 0)
     // An edit takes its turn behind the earlier ones of its entry.
     const isBehind = scene.edits
       .at(edit)
@@ -97,6 +107,7 @@ export class EditChecks {
           !other.wasWithdrawn &&
           !scene.isHampered(device.name)
         )
+      if (this.#madeToKeptCopy.has(edit)) return false
       return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
     }
     const missed = scene.edits

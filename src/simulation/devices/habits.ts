@@ -135,12 +135,13 @@ export function drawChange(random: Prng, field: Field, edit: number, value: Valu
     }
     case 'goods': {
       const name = oneOf(random, goods)
-      const quantity = value.goods[name] ?? 0
+      const quantity = value.goods[name]
+      if (quantity === undefined) return { addToGood: { name, by: firstCountOf(edit) } }
       if (quantity <= 1 || random.below(3) === 0)
         return { addToGood: { name, by: 2 + random.below(20) } }
       return random.below(3) === 0
         ? { removeGood: name }
-        : { addToGood: { name, by: -1 - random.below(quantity - 1) } }
+        : { addToGood: { name, by: -1 - random.below(Math.min(quantity - 1, 20)) } }
     }
   }
 }
@@ -150,6 +151,14 @@ export function drawChange(random: Prng, field: Field, edit: number, value: Valu
  */
 export function amountOf(edit: number): number {
   return 1_000_000 + edit * 1000
+}
+
+/**
+ * A counter that begins again with the count that its page has deleted is put back, and the marks
+ * could not tell that. So no first count is the sum of other first counts and their changes.
+ */
+export function firstCountOf(edit: number): number {
+  return 1_000_000 * amountOf(edit)
 }
 
 export function oneOf<Item>(random: Prng, items: readonly Item[]): Item {

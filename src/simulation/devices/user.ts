@@ -10,7 +10,7 @@ import { blankValue, changed, hasStock, type Change, type List, type Value } fro
 import type { Device } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
 import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
-import { amountOf, drawChange, oneOf } from './habits.ts'
+import { amountOf, drawChange, firstCountOf, oneOf } from './habits.ts'
 import { wallMsAt } from './login.ts'
 import type { Scene } from './scene.ts'
 import { SyncStatus } from './sync-status.ts'
@@ -206,7 +206,7 @@ export class User {
       done: kind === 'update' || this.#random.below(2) === 0
     }
     return list === 'carts'
-      ? { ...registers, amount: amountOf(number), addToCount: number }
+      ? { ...registers, amount: amountOf(number), addToCount: firstCountOf(number) }
       : { ...registers, amount: 0 }
   }
 

@@ -38,6 +38,8 @@ interface Step {
   valueAfter(siblings: Siblings, isKept?: boolean): Uint8Array | undefined | 'unchanged'
   /** 0 for never. `undefined` keeps the expiry that was read. */
   readonly expiresAtMs?: number | undefined
+  /** Only for the delete of an entry. */
+  noteDelete?(siblings: Siblings): void
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -73,10 +75,14 @@ export async function writeBatch(
   const keys = asked.map(({ key }) => key)
   const release = edits.announce(keys)
   const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
-    if (question !== 'entered')
-      return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
-    void release(true)
-    return []
+    if (question === 'entered') {
+      void release(true)
+      return []
+    }
+    // A card that is moved keeps its counts, also if its put comes before its delete.
+    for (const [index, { siblings }] of question.rounds.entries())
+      batch.noteDeletesAt(question.from + index, siblings)
+    return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {
     const result = await clearings.allInTurn(keys, () =>
@@ -143,6 +149,10 @@ class CollectedBatch {
     } finally {
       isOpen = false
     }
+  }
+
+  noteDeletesAt(index: number, siblings: Siblings): void {
+    for (const step of (this.#edits[index] as Edit).steps) step.noteDelete?.(siblings)
   }
 
   /** The write for the key with this index, of what the running peer has read of it. */
@@ -234,7 +244,9 @@ class CollectedBatch {
           if (error?.code === 'ERR_DECRYPTION') throw error
           return undefined
         }
-        return this.#add({ key, patience: patience() }, { valueAfter })
+        const noteDelete = (siblings: Siblings): void =>
+          this.#parts.editor.noteDelete(entry, format, siblings)
+        return this.#add({ key, patience: patience() }, { valueAfter, noteDelete })
       }
     }
   }

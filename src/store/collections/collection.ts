@@ -27,7 +27,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
-import type { Clearings } from './clearing.ts'
+import type { ClearedEntry, Clearings } from './clearing.ts'
 import {
   checkedId,
   collectionReads,
@@ -109,12 +109,17 @@ export class Collections {
     const { editor, clearings } = this.#parts
     const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
     const formats = this.#formats(list, given.of, format)
+    const noteCleared: ClearedEntry | undefined =
+      format.treeOf &&
+      ((cleared, id, siblings) =>
+        editor.noteDelete([cleared, id], this.#formats(cleared, given.of, format)(id), siblings))
     return {
       ...collectionReads(this.#parts, list, formats, true),
       ...(isEncrypted(given.of) && { isEncrypted: true }),
       type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
+      clear: options =>
+        clearings.clearCollection(list, group => groupOf(list, group), options, noteCleared),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
@@ -127,9 +132,11 @@ export class Collections {
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
         const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
-        if (!isEncrypted(given.of)) return editor.delete(key, options)
-        const staying: Expected['staying'] = shown =>
-          ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+        if (!isEncrypted(given.of)) return editor.delete(key, ofEntry, options)
+        const staying: Expected['staying'] = shown => {
+          editor.noteDelete(key, ofEntry, shown)
+          return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+        }
         return editor.showing(key, { staying }, options, () =>
           this.#deleteOpened(key, ofEntry, options)
         )
@@ -182,6 +189,7 @@ export class Collections {
       const { error } = format.read(siblings)
       if (error?.code === 'ERR_DECRYPTION') throw error
       if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
+      this.#parts.editor.noteDelete(key, format, siblings)
       return undefined
     }
     try {

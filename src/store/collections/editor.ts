@@ -2,15 +2,15 @@
  * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
  * written by a call of the running peer.
  *
- * An edit is made to what this tab shows, if that is *fit* (`#isFit`): it is current, the device
- * knows that it is offline, or the user has just made such an edit to it. Otherwise the edit is
- * made to what the running peer reads, and an update is shown only then. Either way the
+ * An update of a value that this tab shows is made to that value, whatever the connection is doing,
+ * because a text field that waits loses the letters that are typed meanwhile. A put or a delete is
+ * shown at once too, but it is made to what is shown only if that is current, or if the device
+ * knows that it is offline. Any other edit is made to what the running peer reads. Either way the
  * application's function runs once. What others have written meanwhile is merged with the result,
  * like any concurrent write.
  */
-import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { equalBytes } from '../../core/bytes/bytes.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
-import { RecentMap } from '../../core/containers/recent-map.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
@@ -21,13 +21,14 @@ import {
   type CheckedRequestOptions,
   type requestOptions
 } from '../input/options.ts'
-import { PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
+import { hasValue, PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../../support/text.ts'
 import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
+import { RemovedCounts } from './data-types/removed-counts.ts'
 import type { Clearings } from './clearing.ts'
 import { isAtOwners, type Format } from './formats.ts'
 import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
@@ -62,25 +63,15 @@ export class AlreadyStored extends Error {
   }
 }
 
-/**
- * Edits of an entry that follow each other within this time are one run, as when somebody types.
- */
-const runPauseMs = 5000
 /** An expiry that is further away than this comes after the end of its call. */
 const callMsMax = 3_600_000
-/** Entries whose runs are remembered. */
-const runsMax = 64
 
 export class Editor {
   readonly #link: Link
   readonly #edits: PendingEdits
   readonly #clearings: Clearings
   readonly #actors: Actors
-  /**
-   * When an edit was last made to what is shown of an entry, by the wall clock, which also runs
-   * while a device sleeps.
-   */
-  readonly #runs = new RecentMap<string, number>(runsMax)
+  readonly #removed = new RemovedCounts()
 
   constructor(link: Link, edits: PendingEdits, clearings: Clearings) {
     this.#link = link
@@ -127,10 +118,19 @@ export class Editor {
       edit.setResult(this.#leftMs(request) > 0 ? [...unseenIn(beside, base), own] : [], true)
       return { base, own }
     }
-    const shown = this.#shown(edit, request)
+    const mayBeMade = !request.named.includes('r')
+    const shown = this.#shown(edit, request, mayBeMade && !change.isPut)
     let made: Made | undefined
     let onScreen: Uint8Array | undefined
-    if (shown !== undefined && !request.named.includes('r') && this.#isFit(edit, shown)) {
+    let draftBase: Siblings | undefined
+    // Ann adds a task, and types its title while the put still waits for the owners.
+    if (change.isPut && mayBeMade)
+      edit.makeNow = previous => {
+        const ownBase = draftBase ?? previous?.item?.siblings ?? shown?.siblings ?? []
+        made = make(ownBase, true)
+        edit.previous = previous
+      }
+    if (shown !== undefined && mayBeMade && this.#isFit(shown, !change.isPut)) {
       made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
       edit.previous = shown.edit
       onScreen = made.own.value
@@ -146,8 +146,9 @@ export class Editor {
     }
 
     let rounds = 0
-    const draftAfter = (siblings: Siblings): Uint8Array => {
-      const value = bytesAfter(siblings)
+    const draftAfter = (siblings: Siblings): Uint8Array | undefined => {
+      if (made !== undefined) return this.#withUnseen(format, made, siblings)
+      const value = bytesAfter((draftBase = siblings))
       // Ann adds a note in a form, and opens the list while the owners are slow to answer.
       const isUnshown = shown === undefined && name === undefined && rounds === 0
       if (isUnshown && this.#leftMs(request) > 0) {
@@ -231,7 +232,20 @@ export class Editor {
 
   /** The writer for one edit of an entry. `name` is that of the caller's request id. */
   writer(key: Key, isPut: boolean, name?: string): Writer {
-    return this.#actors.writer(key, this.#nowMs, isPut, name)
+    return {
+      ...this.#actors.writer(key, this.#nowMs, isPut, name),
+      withCountsPutBack: (before, after) => this.#removed.follow(key, before, after, isPut)
+    }
+  }
+
+  /** These siblings of an entry are being deleted. */
+  noteDelete(key: Key, format: Format<unknown>, siblings: Siblings): void {
+    try {
+      const tree = format.treeOf?.(siblings)
+      if (tree !== undefined) this.#removed.note(key, tree)
+    } catch {
+      // Nobody can put back a value that cannot be read.
+    }
   }
 
   /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
@@ -243,15 +257,24 @@ export class Editor {
    * Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the
    * edits behind it would wait too.
    */
-  async delete(key: Key, options: WriteOptions | undefined): Promise<DeleteResult> {
+  async delete(
+    key: Key,
+    format: Format<unknown>,
+    options: WriteOptions | undefined
+  ): Promise<DeleteResult> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
-    const isMade = shown !== undefined && hasValue(shown) && this.#isFit(edit, shown)
+    const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown, false)
     const rendered = renderedAmong(shown?.siblings ?? [])
+    this.noteDelete(key, format, shown?.siblings ?? [])
+    const caller = {
+      signal: request.signal,
+      back: async (siblings: Siblings) => this.noteDelete(key, format, siblings)
+    }
     return this.showing(key, { staying: () => [] }, options, () =>
       this.#clearings.inTurn(edit.key, () =>
-        this.#link.call('delete', request, edit.key, undefined, { ...request, isMade, rendered })
+        this.#link.call('delete', caller, edit.key, undefined, { ...request, isMade, rendered })
       )
     )
   }
@@ -271,7 +294,7 @@ export class Editor {
     const shown = this.#shown(edit, request)
     // The running peer may not know an entry that shows no value. Its delete then fails, so no
     // later edit is made to the result.
-    const isSure = value !== undefined || (shown !== undefined && hasValue(shown))
+    const isSure = value !== undefined || (shown !== undefined && hasValue(shown.siblings))
     if (shown !== undefined)
       edit.setResult(
         [
@@ -331,31 +354,24 @@ export class Editor {
   /**
    * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has
    * counted. Nor is an edit of a list that is being cleared, because what is shown of it is about
-   * to go.
+   * to go. With `isBuiltOn`, an update is about to be made to what is shown.
    */
   #shown(
     { key }: PendingEdit,
-    { requestId, signal }: CheckedRequestOptions
+    { requestId, signal }: CheckedRequestOptions,
+    isBuiltOn = false
   ): ShownEntry | undefined {
-    return requestId === undefined && signal?.aborted !== true && !this.#clearings.holdsBack(key)
-      ? this.#edits.shown(key)
-      : undefined
+    if (requestId !== undefined || signal?.aborted === true || this.#clearings.holdsBack(key))
+      return undefined
+    if (isBuiltOn) this.#edits.makeWaitingPuts(key)
+    return this.#edits.shown(key)
   }
 
-  /**
-   * Whether an edit is made to what is shown. A run of edits that began on a fit view goes on
-   * through a reconnect or a change of the leading tab, because a text field that waits loses the
-   * letters that are typed meanwhile.
-   */
-  #isFit({ key }: PendingEdit, { isKnown, isEditable, siblings }: ShownEntry): boolean {
-    const entry = toMapKey(key)
-    const nowMs = this.#nowMs
+  /** Whether an edit is made to what is shown. */
+  #isFit({ isKnown, isEditable, isOnScreen, siblings }: ShownEntry, isUpdate: boolean): boolean {
     // A tab that has just woken up may still show an overdue value. The running peer decides that.
-    if ((keptExpiryMs(siblings) || Infinity) <= nowMs) return false
-    const isFit =
-      isKnown && (isEditable || Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runPauseMs)
-    if (isFit) this.#runs.set(entry, nowMs)
-    return isFit
+    if ((keptExpiryMs(siblings) || Infinity) <= this.#nowMs) return false
+    return isKnown && (isEditable || (isUpdate && isOnScreen))
   }
 
   /**
@@ -413,10 +429,6 @@ function unseenIn(siblings: Siblings, base: Siblings): Siblings {
   const isSeen = (value: Uint8Array): boolean =>
     base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
   return siblings.filter(({ value }) => value !== undefined && !isSeen(value))
-}
-
-function hasValue({ siblings }: ShownEntry): boolean {
-  return siblings.some(({ value }) => value !== undefined)
 }
 
 /**

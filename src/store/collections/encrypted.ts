@@ -128,6 +128,7 @@ function encryptedFormat<Value>(
         ? same
         : sealed(bytes)
     },
+    treeOf: format.treeOf && (siblings => format.treeOf?.(siblings.map(opened))),
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)

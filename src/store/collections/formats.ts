@@ -11,7 +11,7 @@ import type {
   Encrypted,
   Item
 } from '../api/collections.ts'
-import type { DataType, Edit } from '../api/data-types.ts'
+import type { DataType, DotNode, Edit } from '../api/data-types.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import {
@@ -63,6 +63,11 @@ export interface Format<Value> {
    * tell. Throws if one cannot be read.
    */
   contains(siblings: readonly SiblingInfo[], request: string): boolean
+  /**
+   * The merged tree of the siblings. Only a data type that may have counters gives it. Throws if a
+   * sibling cannot be read.
+   */
+  readonly treeOf?: ((siblings: readonly SiblingInfo[]) => DotNode | undefined) | undefined
   /**
    * True for a data type. A codec may give a sibling's own bytes too, after the application has
    * changed them in place.
@@ -130,8 +135,15 @@ export function dataTypeFormat<Value>(
       return of.read(store.root)
     }
   }
+  const upgraded = (store: DotStore | undefined): DotStore | undefined => {
+    if (store === undefined || store.version >= version) return store
+    return upgrade === undefined
+      ? { ...store, version }
+      : upgradeOf(of, store, valueOf(store), version)
+  }
   return {
     statesChanges: true,
+    treeOf: of.needsDots ? siblings => upgraded(merged(siblings))?.root : undefined,
     read: siblings =>
       readEach(siblings, storeOf, stores => {
         const store = mergeStores(stores)
@@ -155,9 +167,7 @@ export function dataTypeFormat<Value>(
         isSameJson(valueOf(held), value)
       )
         return only
-      if (held !== undefined && held.version < version)
-        held =
-          upgrade === undefined ? { ...held, version } : upgradeOf(of, held, valueOf(held), version)
+      held = upgraded(held)
       const written = edited(of, held, version, value, writer)
       const store =
         held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written

@@ -34,6 +34,11 @@ export interface ShownEntry {
    * may be about to arrive from the owners.
    */
   readonly isEditable: boolean
+  /**
+   * True if the entry has a value, or has a live value of its own. A list that merely lacks it may
+   * not have got it yet.
+   */
+  readonly isOnScreen: boolean
   /** True if the entry is not current: it is what this device had, and the owners may have more. */
   readonly isKept: boolean
   /** See `FirstRows.staleIn`. */
@@ -49,6 +54,8 @@ export class PendingEdit {
   item: ViewItem | undefined
   /** False until `item` is what the edit writes. No later edit may build on it before. */
   isFinal = false
+  /** Only for a put: makes it final without the owners, on top of the edit before it, if any. */
+  makeNow: ((previous: PendingEdit | undefined) => void) | undefined
   /** The edit whose result this one was made to, until the running peer has this one. */
   previous: PendingEdit | undefined
   /** Why it must not be written any more. */
@@ -102,7 +109,7 @@ export class PendingEdits {
       const { state, items, subject } = mirror
       const edit = onTopOf(mirror, queue)
       const siblings = (edit?.item ?? items.get(name))?.siblings
-      const isLoaded = subject.order.isBefore(name, mirror.endCursor(Infinity))
+      const isLoaded = isLoadedIn(mirror, name)
       const isAbsent = isLoaded && state?.isWhole === true
       const isKnown =
         edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
@@ -116,6 +123,7 @@ export class PendingEdits {
           edit,
           isKnown: isKnown && !isAnyUnfinished,
           isEditable,
+          isOnScreen: isLoaded && (name === '' || hasValue(siblings ?? [])),
           isKept: state?.from !== 'owners',
           isStale: subject.first?.staleIn(name)
         }
@@ -123,9 +131,32 @@ export class PendingEdits {
     })
     // A mirror that has the last edit may also have what others wrote since. Among equals, the
     // first one wins.
-    const rank = ({ isKnown, isEditable, edit }: ShownEntry): number =>
-      Number(isKnown) * 4 + Number(isEditable) * 2 + Number(edit === undefined)
+    const rank = ({ isKnown, isEditable, isOnScreen, edit }: ShownEntry): number =>
+      Number(isKnown) * 8 +
+      Number(isEditable) * 4 +
+      Number(isEditable || isOnScreen) * 2 +
+      Number(edit === undefined)
     return all.toSorted((a, b) => rank(b) - rank(a))[0]
+  }
+
+  /**
+   * Makes the puts of a key final that are shown and still wait for the owners, so that an update
+   * can build on them. They stay as they are if the update has to wait for something else anyway.
+   */
+  makeWaitingPuts(key: Uint8Array): void {
+    const name = toMapKey(key)
+    const queue = this.#queues.get(name) ?? []
+    const waiting = queue.filter(({ isFinal }) => !isFinal)
+    const isShownPut = ({ item, makeNow }: PendingEdit): boolean =>
+      item !== undefined && makeNow !== undefined
+    if (waiting.length === 0 || this.#announced.has(name) || !waiting.every(isShownPut)) return
+    if (!this.#mirrorsOf(key).some(([each, item]) => showsEdits(each) && isLoadedIn(each, item)))
+      return
+    try {
+      for (const put of waiting) put.makeNow?.(queue[queue.indexOf(put) - 1])
+    } catch {
+      // The put's own call reports why it cannot be made.
+    }
   }
 
   /** True if it is not settled yet what an edit of the key, or a batch with it, will write. */
@@ -247,6 +278,15 @@ export class PendingEdits {
     else this.#queues.delete(key)
     this.show(edit)
   }
+}
+
+export function hasValue(siblings: Siblings): boolean {
+  return siblings.some(({ value }) => value !== undefined)
+}
+
+/** False for an item beyond the end of a window. */
+function isLoadedIn(mirror: Mirror, name: string): boolean {
+  return mirror.subject.order.isBefore(name, mirror.endCursor(Infinity))
 }
 
 function showsEdits({ readers }: Mirror): boolean {

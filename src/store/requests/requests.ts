@@ -33,7 +33,7 @@ import {
   writeResult
 } from './sealed-results.ts'
 import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
-import { Writes } from './write.ts'
+import { Writes, type PutOrigin } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
 
 export interface RequestParts {
@@ -146,18 +146,16 @@ export class Requests {
   delete(
     key: Uint8Array,
     context: ContextToken,
-    request: CheckedRequestOptions
+    request: CheckedRequestOptions,
+    found?: PutOrigin['found']
   ): Promise<DeleteResult> {
     return this.#editing(key, request, false, () => {
       const seen = seenRendered(request.rendered) ?? openContext(this.#run.seal, key, context)
       const remove = (turn?: Turn): Promise<DeleteResult> =>
-        this.#writes.delete(
-          key,
-          seen,
-          context === undefined,
-          request,
-          turn && { entered: turn.end }
-        )
+        this.#writes.delete(key, seen, context === undefined, request, {
+          found,
+          ...(turn && { entered: turn.end })
+        })
       const again = (outcome: PutOutcome, existed: boolean): DeleteResult => {
         const { durable, context } = deleteResult(this.#run, key, seen, outcome)
         return { existed, durable: durable || !existed, context }

@@ -11,7 +11,7 @@ import { none } from '../../core/containers/short-list.ts'
 import { nothingSeen, type Seen } from '../../core/versions/record.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
 import { waits } from '../../protocol/partition/routing.ts'
-import type { DeleteResult } from '../api/requests.ts'
+import type { DeleteResult, SiblingInfo } from '../api/requests.ts'
 import { aborted, isPatient, type BeginCall } from '../engine/calls.ts'
 import { mustFit } from '../../support/key-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
@@ -41,6 +41,8 @@ export interface PutOrigin extends WriteOrigin {
   readonly firstId?: RequestId
   /** Called if the write has entered the outbox, so that the next write of its key can begin. */
   readonly entered?: () => void
+  /** A delete tells it the siblings that it has read. */
+  readonly found?: ((siblings: readonly SiblingInfo[]) => void) | undefined
 }
 
 const plain: PutOrigin = {}
@@ -212,6 +214,7 @@ export class Writes {
       return { existed: false, durable: true, context: found.context }
     }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()
+    origin.found?.(found.siblings)
     // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
     // must not delete that newer value.
     const covered = request.force && !isRetry ? seenIn(this.#run, record, seen) : seen

@@ -27,6 +27,7 @@ import {
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import { untilSent, type NotAwaited } from '../outbox/sent.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'
+import type { SiblingInfo } from '../api/requests.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
@@ -35,7 +36,7 @@ import { OfflineLists } from '../watch/offline-lists.ts'
 import type { OfflineNews, RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
-import { clearLists } from './clear.ts'
+import { clearLists, type ClearedPage } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { MemberCode } from './member-code.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
@@ -50,6 +51,13 @@ export interface Caller {
 export interface AskedCaller<Question = unknown, Answer = unknown> extends Caller {
   /** Runs the caller's function where the caller is. */
   readonly back: (question: Question) => Promise<Answer>
+}
+
+/** A caller who may want to know what the call deletes. The call does not wait for that. */
+type ToldCaller<News> = Partial<AskedCaller<News, void>>
+
+function telling<News>({ back }: ToldCaller<News>): ((news: News) => void) | undefined {
+  return back && (news => void back(news).catch(() => undefined))
 }
 
 export type Service = ReturnType<typeof serviceOf>
@@ -83,8 +91,12 @@ export function serviceOf(peer: Lifecycle) {
       value: Uint8Array,
       request: Request
     ) => peer.requests.put(key, context, value, served(request, caller)),
-    delete: (caller: Caller, key: Uint8Array, context: ContextToken, request: Request) =>
-      peer.requests.delete(key, context, served(request, caller)),
+    delete: (
+      caller: ToldCaller<readonly SiblingInfo[]>,
+      key: Uint8Array,
+      context: ContextToken,
+      request: Request
+    ) => peer.requests.delete(key, context, served(request, caller), telling(caller)),
     update: (
       caller: AskedCaller<UpdateRound, PlannedWrite>,
       key: Uint8Array,
@@ -103,8 +115,8 @@ export function serviceOf(peer: Lifecycle) {
       keys: readonly BatchKey[],
       request: Request
     ) => peer.requests.batch({ keys, back: caller.back }, served(request, caller)),
-    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
-      clearLists(peer, lists, served(request, caller)),
+    clear: (caller: ToldCaller<ClearedPage>, lists: readonly Uint8Array[], request: Request) =>
+      clearLists(peer, lists, served(request, caller), telling(caller)),
     hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>
       peer.requests.hurry(key, made, calls),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {

@@ -206,6 +206,8 @@ function reads(tab: Tab): Careful {
   }
 }
 
+const ignore = async (): Promise<void> => undefined
+
 function writes(tab: Tab): Careful {
   const updates = new CarriedUpdates(tab)
   const numbers = new WriteNumbers(tab.id)
@@ -252,7 +254,7 @@ function writes(tab: Tab): Careful {
       )
       return counted({ key }, writing)
     },
-    delete: (_, key, context, request) => {
+    delete: ({ back = ignore }, key, context, request) => {
       const requestId = idOf(request)
       const deleting = numbers.during(
         { ...request, requestId },
@@ -260,6 +262,7 @@ function writes(tab: Tab): Careful {
         (asked, beforeResending) =>
           tab.calls.run('delete', [key, context, asked], {
             ...waitOf(request),
+            attempt: () => back,
             requestId: () => requestId,
             beforeResending
           })
@@ -294,12 +297,13 @@ function writes(tab: Tab): Careful {
       )
       return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
-    clear: (_, lists, request) => {
+    clear: ({ back = ignore }, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its
       // own.
       const clearing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('clear', [lists, asked], {
           ...waitOf(request),
+          attempt: () => back,
           requestId: () => '',
           beforeResending
         })

@@ -30,7 +30,7 @@ export const leaderWaitMs = 30_000
 type BackOf<Name extends CallName> =
   AnswerOf<Name> extends AsyncIterable<infer Item>
     ? (item: Item) => Promise<void>
-    : CallerOf<Name> extends { back: infer Back }
+    : Required<CallerOf<Name>> extends { back: infer Back }
       ? Back
       : never
 

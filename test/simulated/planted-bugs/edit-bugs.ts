@@ -7,11 +7,27 @@ const requestIds = 'simulated/scenarios/request-ids.test.ts'
 export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-kept-screen',
-    breaks: 'an edit just after a start undoes what others did meanwhile',
+    breaks: 'an edit just after a start misses an entry that others have added meanwhile',
     file: 'store/collections/editor.ts',
     find: 'isKnown && (isEditable ||',
     replace: 'isKnown && (true ||',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+  },
+  {
+    name: 'typing-waits-for-a-put',
+    breaks: 'letters are lost that are typed into an entry whose put still waits',
+    file: 'store/collections/editor.ts',
+    find: 'if (isBuiltOn) this.#edits',
+    replace: 'if (false) this.#edits',
+    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+  },
+  {
+    name: 'undo-counts-anew',
+    breaks: 'a counter that is put back counts twice beside a concurrent edit',
+    file: 'store/collections/data-types/removed-counts.ts',
+    find: "name === '#' && old === undefined",
+    replace: 'false',
+    foundBy: 'simulated/scenarios/undo.test.ts'
   },
   {
     name: 'upgrade-stored-from-kept',

@@ -2,9 +2,11 @@
  * What an edit is made to, and what a live value shows of it, on a device that is 300 ms of round
  * trip away from its server.
  */
-import { expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
+  counter,
   json,
+  record,
   text,
   type Peer,
   type StoreError,
@@ -66,20 +68,97 @@ test.each<[string, UpdateOptions]>([
   expect(shown.slice(5)).toEqual(['again'])
 })
 
-test('just after a start an update is made to what the owners have, although a kept copy is shown', async () => {
-  const { cluster, tab, screen } = await farDevice()
-  await cluster.ask(tab, peer => notes(peer).entries())
-  await cluster.run(3000)
-  await cluster.stop(tab)
-  await cluster.ask(ada, peer => notes(peer).put('a', 'one two'))
-  await cluster.restart(tab)
-  const shown = await screen()
-  expect(shown).toEqual(['one'])
-  const change = vi.fn((note = '') => `${note} three`)
-  await cluster.ask(tab, peer => notes(peer).update('a', change))
-  await cluster.run(5000)
-  expect(change.mock.calls).toEqual([['one two']])
-  expect(shown.at(-1)).toBe('one two three')
+describe('just after a start, while the device is still connecting,', () => {
+  /** Ada has added "b" meanwhile. */
+  async function reopened() {
+    const { cluster, tab, screen } = await farDevice()
+    await cluster.ask(tab, peer => notes(peer).entries())
+    await cluster.ask(tab, peer => notes(peer).get('today'))
+    await cluster.run(3000)
+    await cluster.stop(tab)
+    await cluster.ask(ada, peer => notes(peer).put('b', 'two'))
+    await cluster.restart(tab)
+    const peer = await cluster.ask(tab, async each => each)
+    /** Types as into a bound field, which adds each letter to what it shows. */
+    const type = async (id: string, letters: string, field: () => string | undefined) => {
+      const calls = []
+      for (const letter of letters) {
+        const typed = `${field() ?? ''}${letter}`
+        const change = vi.fn(() => typed)
+        calls.push(notes(peer).update(id, change))
+        expect(field()).toBe(typed)
+        await cluster.run(70)
+        expect(change).toHaveBeenCalledOnce()
+      }
+      await cluster.ask(tab, () => Promise.all(calls))
+      await cluster.run(5000)
+      return (await cluster.ask(ada, each => notes(each).get(id))).value
+    }
+    const listed = (id: string) => {
+      const list = notes(peer).live()
+      list.subscribe(() => undefined)
+      return () => list.snapshot().entries.find(entry => entry.id === id)?.value
+    }
+    return { cluster, tab, peer, screen, type, listed }
+  }
+
+  test('each letter that is typed into a kept value stays', async () => {
+    const { screen, type, listed } = await reopened()
+    expect(await screen()).toEqual(['one'])
+    expect(await type('a', ' green tea', listed('a'))).toBe('one green tea')
+  })
+
+  test('each letter that is typed into an entry which is shown as empty stays', async () => {
+    const { cluster, peer, screen, type } = await reopened()
+    await screen()
+    const entry = notes(peer).liveEntry('today')
+    entry.subscribe(() => undefined)
+    await cluster.runUntil(() => entry.snapshot().isKnown)
+    expect(entry.snapshot().from).toBe('kept')
+    expect(await type('today', 'Dear diary', () => entry.snapshot().value)).toBe('Dear diary')
+  })
+
+  test.each([
+    { id: 'c', pauseMs: 0 },
+    { id: 'a', pauseMs: 0 },
+    { id: 'a', pauseMs: 100 }
+  ])('each letter stays that is typed $pauseMs ms after a put of $id', async ({ id, pauseMs }) => {
+    const { cluster, peer, screen, type, listed } = await reopened()
+    await screen()
+    const field = listed(id)
+    const puts = [notes(peer).put(id, 'New'), notes(peer).put(id, 'Buy')]
+    if (pauseMs > 0) await cluster.run(pauseMs)
+    expect(await type(id, ' green tea', field)).toBe('Buy green tea')
+    await Promise.all(puts)
+  })
+
+  test('an update of an entry that the kept list lacks is made to what the owners have', async () => {
+    const { cluster, tab, screen } = await reopened()
+    const shown = await screen()
+    const change = vi.fn((note?: string) => note && `${note} three`)
+    await cluster.ask(tab, peer => notes(peer).update('b', change))
+    await cluster.run(5000)
+    expect([change.mock.calls, shown.at(-1)]).toEqual([[['two']], 'one,two three'])
+  })
+
+  test('an update of a kept value is merged with what others have done to it', async () => {
+    const { cluster, tab } = await farDevice()
+    const of = record({ title: text(), amount: counter() })
+    const items = (peer: Peer) => peer.collection('items', { of })
+    await cluster.ask(tab, peer => items(peer).put('a', { title: 'Milk', amount: 3 }))
+    await cluster.stop(tab)
+    await cluster.ask(ada, peer => items(peer).put('a', { title: 'Oat milk', amount: 4 }))
+    await cluster.restart(tab)
+    const entry = await cluster.ask(tab, async peer => items(peer).liveEntry('a'))
+    entry.subscribe(() => undefined)
+    await cluster.runUntil(() => entry.snapshot().isKnown)
+    expect(entry.snapshot().value).toEqual({ title: 'Milk', amount: 3 })
+    await cluster.ask(tab, peer =>
+      items(peer).update('a', old => old && { ...old, amount: old.amount + 1 })
+    )
+    await cluster.run(5000)
+    expect(entry.snapshot().value).toEqual({ title: 'Oat milk', amount: 5 })
+  })
 })
 
 test('a put that still waits for the owners leaves the screen when it expires', async () => {

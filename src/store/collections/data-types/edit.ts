@@ -36,5 +36,6 @@ export function edited<Value>(
   // trace, and begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
-  return withAttempt(before, { version: before.version, seen, root }, dot, writer)
+  const after = withAttempt(before, { version: before.version, seen, root }, dot, writer)
+  return (type.needsDots ? writer.withCountsPutBack?.(stored?.root, after) : undefined) ?? after
 }
