@@ -104,31 +104,10 @@ export class PendingEdits {
   shown(key: Uint8Array): ShownEntry | undefined {
     const queue = this.#queues.get(toMapKey(key)) ?? []
     const isAnyUnfinished = this.isAnyUnfinished(key)
-    const all = this.#mirrorsOf(key).flatMap(([mirror, name]): ShownEntry[] => {
-      if (!showsEdits(mirror)) return []
-      const { state, items, subject } = mirror
-      const edit = onTopOf(mirror, queue)
-      const siblings = (edit?.item ?? items.get(name))?.siblings
-      const isLoaded = isLoadedIn(mirror, name)
-      const isAbsent = isLoaded && state?.isWhole === true
-      const isKnown =
-        edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent))
-      const isEditable =
-        isLoaded &&
-        state !== undefined &&
-        (state.isEditable || subject.first?.isEditable(name) === true)
-      return [
-        {
-          siblings: siblings ?? [],
-          edit,
-          isKnown: isKnown && !isAnyUnfinished,
-          isEditable,
-          isOnScreen: isLoaded && (name === '' || hasValue(siblings ?? [])),
-          isKept: state?.from !== 'owners',
-          isStale: subject.first?.staleIn(name)
-        }
-      ]
-    })
+    const all = this.#mirrorsOf(key)
+      .filter(([mirror]) => showsEdits(mirror))
+      .map(([mirror, name]) => shownIn(mirror, name, onTopOf(mirror, queue)))
+      .map(entry => (isAnyUnfinished ? { ...entry, isKnown: false } : entry))
     // A mirror that has the last edit may also have what others wrote since. Among equals, the
     // first one wins.
     const rank = ({ isKnown, isEditable, isOnScreen, edit }: ShownEntry): number =>
@@ -277,6 +256,26 @@ export class PendingEdits {
     if (left.length > 0) this.#queues.set(key, left)
     else this.#queues.delete(key)
     this.show(edit)
+  }
+}
+
+function shownIn(mirror: Mirror, name: string, edit: PendingEdit | undefined): ShownEntry {
+  const { state, items, subject } = mirror
+  const siblings = (edit?.item ?? items.get(name))?.siblings
+  const isLoaded = isLoadedIn(mirror, name)
+  const isAbsent = isLoaded && state?.isWhole === true
+  const { first } = subject
+  const shown = siblings ?? []
+  return {
+    siblings: shown,
+    edit,
+    isKnown:
+      edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent)),
+    isEditable:
+      isLoaded && state !== undefined && (state.isEditable || first?.isEditable(name) === true),
+    isOnScreen: isLoaded && (name === '' || hasValue(shown)),
+    isKept: state?.from !== 'owners',
+    isStale: first?.staleIn(name)
   }
 }
 

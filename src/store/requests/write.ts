@@ -170,7 +170,9 @@ export class Writes {
       }
     })
     try {
-      return await this.#deleteAfter(await read, key, seen, hasNoContext, request, {
+      const current = await read
+      origin.found?.(resultOf(this.#run, key, current).siblings)
+      return await this.#deleteAfter(current, key, seen, hasNoContext, request, {
         ...origin,
         draft
       })
@@ -214,7 +216,6 @@ export class Writes {
       return { existed: false, durable: true, context: found.context }
     }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()
-    origin.found?.(found.siblings)
     // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
     // must not delete that newer value.
     const covered = request.force && !isRetry ? seenIn(this.#run, record, seen) : seen
