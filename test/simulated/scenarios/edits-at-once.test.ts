@@ -81,7 +81,7 @@ describe('just after a start, while the device is still connecting,', () => {
     const peer = await cluster.ask(tab, async each => each)
     /** Types as into a bound field, which adds each letter to what it shows. */
     const type = async (id: string, letters: string, field: () => string | undefined) => {
-      const calls = []
+      const calls: Promise<unknown>[] = []
       for (const letter of letters) {
         const typed = `${field() ?? ''}${letter}`
         const change = vi.fn(() => typed)
