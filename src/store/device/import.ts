@@ -37,6 +37,8 @@ export async function importBackup(
       copiesDone: copies + skipped,
       copies: total
     })
+  const merge = async (entries: readonly BackupEntry[]): Promise<void> =>
+    mergeAll(parts, stale === 'restore' ? await unburied(parts, entries, signal) : entries, signal)
   try {
     for await (const { head, entries, revocations, graves } of readBackup(source)) {
       isOld ??= checkHead(parts, head, stale)
@@ -46,12 +48,7 @@ export async function importBackup(
       const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
-      const merged = await pause.before(taken)
-      await mergeAll(
-        parts,
-        stale === 'restore' ? await unburied(parts, merged, signal) : merged,
-        signal
-      )
+      await merge(await pause.before(taken))
       tell(Math.max(head.copies, copies + skipped + 1))
       await delivered(parts, transferHintsMax, signal)
     }
@@ -68,6 +65,11 @@ export async function importBackup(
     })
   }
   await delivered(parts, 0, signal)
+  const inboxes = pause.takeInboxes()
+  if (inboxes.length > 0) {
+    await merge(inboxes)
+    await delivered(parts, 0, signal)
+  }
   await gravesDelivered(parts, signal)
   await pause.end()
   tell(copies + skipped)

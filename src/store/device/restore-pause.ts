@@ -1,10 +1,15 @@
 /**
- * Pauses the back ends while a backup with actions is restored. They would otherwise find an inbox
- * before its answers, and charge its payments again.
+ * Pauses the back ends while a server's backup with actions is restored. They would otherwise find an
+ * inbox before its answers, and charge its payments again.
+ *
+ * A device's export pauses nobody, so one that is cut off holds up no other user. Its actions wait
+ * for its writes in another way: its inbox is merged last. No backup says what kind of peer has made
+ * it, so that is told from its entries.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
-import { actionsName, pausedBy, pauseKey } from '../../support/action-keys.ts'
+import { actionsName, isInboxKey, pausedBy, pauseKey } from '../../support/action-keys.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import type { Run } from '../engine/run.ts'
 import { checkRequestOptions } from '../input/options.ts'
@@ -16,11 +21,17 @@ import type { BackupEntry } from './backup-format.ts'
  * and then, in case a restore through another server has ended meanwhile.
  */
 const pauseMs = { after: 15_000, again: 5000 } as const
+/** A device has a few writes of one inbox. */
+const inboxesOfDeviceMax = 64
 
 export class RestorePause {
   readonly #run: Run
   readonly #requests: Requests
   #setAtMs: number | undefined
+  #hasActions = false
+  #isOfServer = false
+  /** The inboxes of what may be a device's export. */
+  #inboxes: BackupEntry[] = []
 
   constructor(run: Run, requests: Requests) {
     this.#run = run
@@ -31,18 +42,31 @@ export class RestorePause {
     return this.#setAtMs !== undefined
   }
 
-  /** Returns the entries to merge. A pause that a backup has is over. */
+  /** Returns the entries to merge now. A pause that a backup has is over. */
   async before(entries: readonly BackupEntry[]): Promise<readonly BackupEntry[]> {
     const nowMs = this.#run.clock.monotonicMs()
+    if (!this.isSet) {
+      this.#hasActions ||= entries.some(isOfActions)
+      this.#inboxes.push(...entries.filter(isInbox))
+      this.#isOfServer ||=
+        entries.some(isOnlyOnServers) || this.#inboxes.length > inboxesOfDeviceMax
+    }
     const isDue =
       this.#setAtMs === undefined
-        ? entries.some(({ key }) => textOf(partsOf(key)?.[0] ?? key)?.startsWith(`${actionsName}:`))
+        ? this.#hasActions && this.#isOfServer
         : nowMs - this.#setAtMs >= pauseMs.again
+    const others = this.isSet ? entries : entries.filter(entry => !isInbox(entry))
     if (isDue) {
       this.#setAtMs = nowMs
       await this.#set(undefined)
     }
-    return this.isSet ? entries.filter(({ key }) => textOf(key) !== pauseKey) : entries
+    const due = this.isSet ? [...this.takeInboxes(), ...others] : others
+    return due.filter(({ key }) => textOf(key) !== pauseKey)
+  }
+
+  /** The entries to merge when the owners have all others. */
+  takeInboxes(): readonly BackupEntry[] {
+    return this.#inboxes.splice(0)
   }
 
   /** Only a restore that has succeeded ends the pause. */
@@ -66,4 +90,18 @@ export class RestorePause {
       if (!isStoreError(error) || error.code !== 'ERR_WRITE_QUORUM') throw error
     }
   }
+}
+
+function isOfActions({ key }: BackupEntry): boolean {
+  return textOf(partsOf(key)?.[0] ?? key)?.startsWith(`${actionsName}:`) === true
+}
+
+function isInbox({ key }: BackupEntry): boolean {
+  return isInboxKey(toMapKey(key))
+}
+
+/** A server's copy counts as unsent while it has a hint. But no device writes an answer. */
+function isOnlyOnServers(entry: BackupEntry): boolean {
+  const { kind } = entry
+  return kind === 'replica' || (kind === 'unsent' && isOfActions(entry) && !isInbox(entry))
 }

@@ -152,29 +152,43 @@ test('actions get through while their user goes on writing and sending', async (
   expect(read[0]).toBe('Soup 0')
 })
 
-test('an action that a page of 0.4.0 has left with its mark runs when the actions are opened', async () => {
-  const { cluster, device, read } = await publishing()
+/** Offline, writes the soup and then an inbox with one action that has these further fields. */
+async function withStoredAction(fields: object, opensActions: boolean) {
+  const shop = await publishing()
+  const { cluster, device } = shop
   const sender = senderOf('ada', device)
-  const held = {
-    id: '0mjq3k8z1-9f2c4e6a8b0d1f37',
-    order: 1,
-    name: 'publish',
-    input: null,
-    held: []
-  }
+  const action = { id: '0mjq3k8z1-9f2c4e6a8b0d1f37', order: 1, name: 'publish', input: null }
   cluster.network.isolate(device)
+  if (!opensActions) {
+    cluster.peer(device).onStart = () => undefined
+    cluster.crash(device, 'kept')
+    cluster.start(device)
+  }
   await cluster.run(30_000)
   await cluster.ask(device, async peer => {
     await recipesOf(peer).put('soup', 'Soup')
-    await peer.put(
-      [inboxList(inboxGroupOf(sender)), sender],
-      null,
-      JSON.stringify([held, { page: 1 }])
-    )
+    const inbox = JSON.stringify([{ ...action, ...fields }, { page: 1 }])
+    await peer.put([inboxList(inboxGroupOf(sender)), sender], null, inbox)
   })
+  return shop
+}
+
+test('an action that a page of 0.4.0 has left with its mark runs when the actions are opened', async () => {
+  const { cluster, device, read } = await withStoredAction({ held: [] }, true)
   cluster.network.reconnect(device)
   await cluster.runUntil(() => read.length > 0)
   expect(read).toEqual(['Soup'])
+})
+
+test.for([
+  ['runs if 0.4.0 has held it for its writes', { held: [] }, ['Soup']],
+  ['does not run without its file', { waitsFor: ['file'] }, []]
+] as const)("an action in a device's backup %s", async ([, fields, expected]) => {
+  const { cluster, servers, device, read } = await withStoredAction(fields, false)
+  const backup = await cluster.ask(device, peer => Array.fromAsync(peer.export()))
+  await cluster.ask(servers[0] ?? expect.unreachable(), peer => peer.import(backup))
+  await cluster.run(10_000)
+  expect(read).toEqual(expected)
 })
 
 test('an action waits on the screen until its effect is there, although its answer comes first', async () => {
@@ -204,6 +218,25 @@ test('an action waits on the screen until its effect is there, although its answ
     return recipes.snapshot().entries
   })
   expect(shown).toMatchObject([{ value: 'Soup' }])
+})
+
+test("a device's export that is cut off runs none of its actions, and pauses no back end", async () => {
+  const { cluster, servers, device, read, actions } = await publishing()
+  cluster.network.isolate(device)
+  await cluster.run(30_000)
+  const backup: Uint8Array[] = []
+  await cluster.ask(device, async peer => {
+    await actions().send('publish', null)
+    for await (const chunk of peer.export()) backup.push(chunk)
+  })
+  const error = await cluster.ask(servers[0] ?? expect.unreachable(), peer =>
+    peer.import(backup.slice(0, -1)).catch((failure: unknown) => failure)
+  )
+  await cluster.run(10_000)
+  expect([error, read]).toMatchObject([{ outcome: 'indeterminate' }, []])
+  cluster.network.reconnect(device)
+  await cluster.runUntil(() => read.length > 0)
+  expect(read).toHaveLength(1)
 })
 
 test("an action in a lost device's backup runs after the edit before it", async () => {
