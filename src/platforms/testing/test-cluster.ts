@@ -19,6 +19,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { PublicPeer } from '../../store/peer.ts'
+import type { Link } from '../../store/service/link.ts'
 import { startPeer } from '../../store/service/start.ts'
 
 /** Options of {@link TestCluster.device}. */
@@ -48,7 +49,7 @@ export interface TestCluster {
    */
   setGrants(device: Peer, grants: readonly TicketGrant[]): Promise<void>
   /**
-   * Stops all its peers. Their data is gone then.
+   * Stops all its peers, without waiting for an action that is running. Their data is gone then.
    *
    * @example await testing.stop()
    */
@@ -61,6 +62,7 @@ const cluster = 'test'
  * from a busy machine.
  */
 const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
+const bindingsMsMax = 2000
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 
 /**
@@ -74,7 +76,7 @@ export async function testCluster(): Promise<TestCluster> {
   const authority = ed25519Identity(platform.random.bytes(32))
   const ticketOf = (terms: Omit<TicketOptions, 'cluster'>): string =>
     issuedTicket(authority, { cluster, ...terms }, Date.now(), isKeyId)
-  const starts: Promise<Peer>[] = []
+  const starts: Promise<Link>[] = []
   let isStopped = false
   const start = async (options: Partial<PeerOptions>): Promise<Peer> => {
     if (isStopped)
@@ -83,9 +85,9 @@ export async function testCluster(): Promise<TestCluster> {
         'This test cluster has been stopped. Start one for each test.'
       )
     const all = { cluster, authority: authority.peerId, ...peerOptions, ...options }
-    const starting = startPeer(platform, all).then(link => new PublicPeer(link))
+    const starting = startPeer(platform, all)
     starts.push(starting)
-    return starting
+    return new TestPeer(await starting)
   }
   const server = await start({
     weight: 4,
@@ -127,11 +129,30 @@ export async function testCluster(): Promise<TestCluster> {
     },
     stop: async () => {
       isStopped = true
-      // The devices go first, so that none of them sees its server fail. One that did not start has
-      // told its caller.
-      for (const starting of starts.toReversed())
-        await (await starting.catch(() => undefined))?.stop()
+      // A link stops without waiting for a binding, whose work goes with the data anyway. A peer that
+      // did not start has told its caller.
+      const stop = async (starting: Promise<Link>): Promise<void> =>
+        (await starting.catch(() => undefined))?.stop()
+      // The devices go first, so that none of them sees its server fail.
+      await Promise.all(starts.slice(1).map(stop))
+      await Promise.all(starts.slice(0, 1).map(stop))
     }
+  }
+}
+
+/** A stop waits `timeoutMs` for a running action, and no test has the minute that this is here. */
+class TestPeer extends PublicPeer {
+  readonly #link: Link
+
+  constructor(link: Link) {
+    super(link)
+    this.#link = link
+  }
+
+  override stop(): Promise<void> {
+    // The stop that was called first tells of a failure.
+    const cutOff = (): void => void this.#link.stop().catch(() => undefined)
+    return super.stop().finally(this.#link.clock.schedule(bindingsMsMax, cutOff))
   }
 }
 

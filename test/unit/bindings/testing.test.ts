@@ -1,8 +1,11 @@
 /** `dynamesh/testing` and `PeerProvider`. `package/testing-guide.test.ts` has them in jsdom. */
 import { createElement } from 'react'
 import { renderToString } from 'react-dom/server'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
+import { actionsOf, defineAction, serveActions } from '../../../src/entry/actions.ts'
 import { PeerProvider, usePeer } from '../../../src/entry/react.ts'
+import { testCluster } from '../../../src/entry/testing.ts'
 import { twoUsers } from './devices.ts'
 
 test('devices share the data of their cluster, and nothing with another', async () => {
@@ -46,3 +49,25 @@ test('usePeer returns the provided peer, unless it has no options, as before a l
     'true true'
   )
 })
+
+test.for(['its cluster', 'its peer'])(
+  'an action that never ends holds up no stop of %s',
+  async what => {
+    const testing = await testCluster()
+    onTestFinished(() => testing.stop())
+    const asked = Promise.withResolvers<void>()
+    const apply = (): Promise<never> => new Promise(() => asked.resolve())
+    const failures: unknown[] = []
+    const backEnd = serveActions(
+      testing.server,
+      { pay: defineAction({ input: z.number(), decide: cents => cents, apply }) },
+      { onError: failure => failures.push(failure) }
+    )
+    await actionsOf(await testing.device({ user: 'ada', grants: [] }), 'ada').send('pay', 500)
+    await asked.promise
+    await (what === 'its cluster' ? testing : testing.server).stop()
+    await backEnd.stop()
+    // A stop that had waited for the action would have seen it run out of time.
+    expect(failures).toEqual([])
+  }
+)
