@@ -134,11 +134,17 @@ export const actionsBytesMax: number = 256 * 1024
  * the last attempt, in milliseconds.
  */
 export const actionRecordMsMax: number = 60 * 86_400_000
-/** Bytes of the result of a step, as JSON. A larger one is reported, and counts as `undefined`. */
+/**
+ * Bytes of the result of a step that are recorded. A larger one is reported, and a run on another
+ * back end fails if it uses that result.
+ */
 export const stepBytesMax: number = 256 * 1024
 /** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
 export const actionStepMsMax = 60_000
-/** Devices whose actions one back end runs at a time. The others wait for their turn. */
+/**
+ * Devices whose actions one back end runs at a time. The others wait for their turn. A turn that has
+ * lasted a second counts only among the actions of its name, of which there are as many at most.
+ */
 export const actionTurnsMax = 128
 /** Devices of one user among them. */
 export const actionTurnsOfUserMax = 4

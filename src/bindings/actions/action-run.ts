@@ -185,7 +185,7 @@ export class ActionRun implements Attempt {
   }
 
   async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
-    const { definitions, surroundings, stuck, room } = this.parts
+    const { definitions, stuck, room } = this.parts
     const { history, attempts } = this
     assert(decision.runner?.id === room.id, 'only the agreed runner applies an action')
     assert(history.applied === undefined, 'an apply that has ended does not run again')
@@ -197,6 +197,7 @@ export class ActionRun implements Attempt {
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
       unrecorded: history.unrecorded,
+      results: history.results,
       report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
     })
     const { begun, once, update, step } = steps
@@ -206,13 +207,13 @@ export class ActionRun implements Attempt {
     const applying = { ...factsOf(this), once, update, step }
     try {
       await inTime(
-        surroundings,
+        this.parts,
         begun.around(() => definition.apply(decision.plan, applying))
       )
     } catch (error) {
       begun.close(error)
       // The minute may be over in the middle of a step, which the next run would begin again.
-      await inTime(surroundings, begun.settled(), lastStepMsMax).catch(() => undefined)
+      await inTime(this.parts, begun.settled(), lastStepMsMax).catch(() => undefined)
       throw error
     }
     this.stage = 'store'

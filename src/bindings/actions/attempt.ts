@@ -6,6 +6,7 @@ import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { Room } from './room.ts'
+import type { EndedStep } from './steps.ts'
 import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
@@ -39,6 +40,7 @@ export interface History {
   /** Is set once `apply` has ended. A later attempt only writes what is missing. */
   applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
   readonly unrecorded: Map<string, string>
+  readonly results: Map<string, EndedStep>
 }
 
 export interface Attempt {
@@ -71,9 +73,12 @@ export function factsOf({
   return { user, peerId, id: action.id, strict: majorityOf(parts.peer).read }
 }
 
-/** A function of the app that never returns would keep its turn from other users. */
+/**
+ * A function of the app that never returns would keep its turn from other users. Once the peer has
+ * stopped, nothing that it returns can be stored, and no timer may keep the process alive for it.
+ */
 export async function inTime<Result>(
-  surroundings: Surroundings,
+  { surroundings, signal }: Pick<RunParts, 'surroundings' | 'signal'>,
   work: Result | Promise<Result>,
   timeoutMs: number = actionStepMsMax
 ): Promise<Result> {
@@ -81,7 +86,13 @@ export async function inTime<Result>(
   const cancel = surroundings.schedule(timeoutMs, () =>
     reject(new StoreError('ERR_USAGE', `The function has not ended in ${timeoutMs} ms.`))
   )
-  return Promise.race([work, late]).finally(cancel)
+  const onStop = (): void => reject(new StoreError('ERR_CLOSED', 'The peer has stopped.'))
+  if (signal.aborted) onStop()
+  signal.addEventListener('abort', onStop)
+  return Promise.race([work, late]).finally(() => {
+    cancel()
+    signal.removeEventListener('abort', onStop)
+  })
 }
 
 export function unknown(name: string): StoreError {

@@ -63,7 +63,7 @@ export class BackEnd implements ActionServer {
   ) {
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
-    const [turns, basics] = [new Turns(), { peer, surroundings, signal }]
+    const basics = { peer, surroundings, signal }
     const lookAgain = (): void => this.#queues.forEach(queue => queue.lookAgain())
     this.#parts = {
       ...basics,
@@ -71,7 +71,7 @@ export class BackEnd implements ActionServer {
       definitions,
       room: new Room(basics, lookAgain),
       stuck: new StuckActions(basics),
-      inTurn: (user, work) => turns.run(user, work),
+      turns: new Turns(surroundings),
       isPaused: async () => {
         const { values } = await peer.get(pauseKey, { ...majorityOf(peer).read, signal })
         return (this.#isPaused = values.length > 0)

@@ -93,7 +93,7 @@ async function noteUnknown({ parts, sender, action }: Attempt): Promise<void> {
 async function tryApp(attempt: Attempt, definition: ActionDefinition): Promise<Decision> {
   attempt.stage = 'decide'
   try {
-    const decision = await inTime(attempt.parts.surroundings, askApp(attempt, definition))
+    const decision = await inTime(attempt.parts, askApp(attempt, definition))
     attempt.stage = 'store'
     return decision
   } catch (error) {

@@ -62,8 +62,9 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
     change: (value: Value | undefined) => Value | undefined
   ): Promise<void>
   /**
-   * A step that calls another service. Once `work` has ended, its result is recorded as JSON, and a
-   * later run of `apply` gets that result without calling it. The service can take `requestId` as its
+   * A step that calls another service. Once `work` has ended, its result is recorded, and a later
+   * run of `apply` gets that result without calling it. If that run uses something which could not be
+   * recorded, such as a method, it fails. The service can take `requestId` as its
    * idempotency key. Each step of an action needs a name of its own. `work` must not call `step` or
    * `update`.
    *

@@ -17,12 +17,12 @@ import type { History, RunParts, Sender } from './attempt.ts'
 import type { InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { actionsIn, anyJson, beforeHeld, bytesOf, inOrder, type StoredAction } from './stored.ts'
+import type { Turn, Turns } from './turns.ts'
 
 export interface QueueParts extends RunParts {
   /** Aborts when the back end is to begin nothing new. */
   readonly stopping: AbortSignal
-  /** Runs `work` when it is the user's turn. */
-  inTurn(user: string, work: () => Promise<void>): Promise<void>
+  readonly turns: Turns
   /** Asks the owners whether an operator or a restore has paused the back ends. */
   isPaused(): Promise<boolean>
   answered(sender: Sender, id: string, written: WrittenAnswer): void
@@ -114,7 +114,8 @@ export class SenderQueue {
       const waitMs = this.#isPaused || !this.#isMine() ? lookMs : this.#runnerLeftMs()
       if (waitMs > 0) await this.#rest(Math.min(Math.ceil(waitMs), lookMs))
       try {
-        await this.#parts.inTurn(this.#sender.user, () => this.#turn())
+        const name = this.#nameOf(this.waiting()[0])
+        await this.#parts.turns.run(this.#sender.user, name, turn => this.#turn(turn))
       } catch (error) {
         if (signal.aborted) return
         await this.#report(error)
@@ -142,7 +143,12 @@ export class SenderQueue {
     return history === undefined || history.applied ? 0 : runnerLeftMs(this.#parts, history)
   }
 
-  async #turn(): Promise<void> {
+  /** All names that this back end does not know share their turns, since a page can make up any. */
+  #nameOf(action: StoredAction | undefined): string {
+    return action !== undefined && this.#parts.definitions.has(action.name) ? action.name : ''
+  }
+
+  async #turn(turn: Turn): Promise<void> {
     const { surroundings, stopping } = this.#parts
     if (stopping.aborted) return
     this.#running = undefined
@@ -163,12 +169,13 @@ export class SenderQueue {
     const stalledMs = surroundings.monotonicMs() - this.stalledSinceMs
     this.#hasTakenOver ||= !isPaused && first?.id === this.waiting()[0]?.id && stalledMs >= lookMs
     if (!isPaused && this.#isMine() && this.#runnerLeftMs() === 0)
-      await this.#runBatch(new Set(ids), isNew, early)
+      await this.#runBatch(turn, new Set(ids), isNew, early)
     await this.#deleteCopies()
   }
 
   /** Only the actions in `unanswered` run, because an older one may have an answer and no decision. */
   async #runBatch(
+    turn: Turn,
     unanswered: ReadonlySet<string>,
     isNew: boolean,
     early: ActionRun | undefined
@@ -179,6 +186,7 @@ export class SenderQueue {
     let next = early !== undefined && early.action === batch[0] ? early : runOf(batch[0])
     for (let at = 1; next !== undefined && !this.#parts.stopping.aborted; at++) {
       const run = next
+      if (!turn.takes(this.#nameOf(run.action))) return
       next = runOf(batch[at])
       this.#running = run
       const outcome = await run.complete()
@@ -197,7 +205,8 @@ export class SenderQueue {
       failures: 0,
       decideFailures: 0,
       unknown: this.#unknown,
-      unrecorded: new Map<string, string>()
+      unrecorded: new Map(),
+      results: new Map()
     }
     this.#histories.set(action.id, history)
     const options = { sender: this.#sender, action, inbox: this.#inbox, history, isNew }

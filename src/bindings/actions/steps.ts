@@ -8,7 +8,13 @@ import { textOf, utf8 } from '../../support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
+import { recordOf, resultOf } from './step-record.ts'
 import type { StoredAnswer } from './stored.ts'
+
+export interface EndedStep {
+  readonly record: string
+  readonly result: unknown
+}
 
 export interface StepsOptions {
   /** Names the action in the ids of its steps, and in the keys of their records. */
@@ -17,6 +23,8 @@ export interface StepsOptions {
   readonly expiresAt: number
   /** The results of ended steps whose records an earlier run here could not write, by key. */
   readonly unrecorded: Map<string, string>
+  /** The results that their records do not have whole, by key. They serve later runs here. */
+  readonly results: Map<string, EndedStep>
   readonly report: (error: unknown) => void
 }
 
@@ -88,11 +96,13 @@ export class Steps {
 
   async #recorded(name: string, requestId: string, work: () => unknown): Promise<unknown> {
     const { peer, signal } = this.#parts
-    const { action, expiresAt, unrecorded } = this.#options
+    const { action, expiresAt, unrecorded, results } = this.#options
     const [key, { read, write }] = [stepKey(action, requestId), majorityOf(peer)]
     const { values, siblings, context } = await peer.get(key, { ...read, signal })
     const stored = values[0] && textOf(values[0])
-    const record = stored ?? unrecorded.get(key) ?? this.#recordOf(name, await work())
+    const earlier = stored ?? unrecorded.get(key)
+    const ended = earlier === undefined ? this.#ended(name, key, await work()) : results.get(key)
+    const record = earlier ?? (ended as EndedStep).record
     // The record of an action that keeps failing is renewed, like its decision.
     const renewAtMs = expiresAt - actionRecordMsMax / 2
     if (stored === undefined || siblings.every(each => (each.expiresAt ?? 0) < renewAtMs)) {
@@ -100,22 +110,33 @@ export class Steps {
       await peer.put(key, context, record, { ...write, expiresAt, signal })
     }
     unrecorded.delete(key)
-    return (JSON.parse(record) as { readonly result?: unknown }).result
+    return ended?.record === record ? ended.result : resultOf(record, () => this.#lacks(name))
   }
 
-  /** The effect has happened, so a result that cannot be stored must not fail the step. */
-  #recordOf(name: string, result: unknown): string {
-    let cause: unknown
-    try {
-      const record = JSON.stringify({ result })
-      if (utf8(record).length <= stepBytesMax) return record
-    } catch (error) {
-      cause = error
-    }
-    const message =
-      `The result of the step ${JSON.stringify(name)} is no JSON of at most ${stepBytesMax} bytes, ` +
-      'so it counts as undefined. Return only what later lines need.'
-    this.#options.report(new StoreError('ERR_VALUE_NOT_SERIALIZABLE', message, { cause }))
-    return '{}'
+  #ended(name: string, key: string, result: unknown): EndedStep {
+    const { text: record, has } = recordOf(result)
+    if (has !== 'all') this.#options.results.set(key, { record, result })
+    if (has === 'nothing')
+      this.#options.report(
+        new StoreError(
+          'ERR_VALUE_NOT_SERIALIZABLE',
+          `The result of the step ${JSON.stringify(name)} has a cycle or over ${stepBytesMax} ` +
+            'bytes, so it is not recorded. This run goes on with it, but after a crash a run that ' +
+            'uses it fails. Return only what later lines need.'
+        )
+      )
+    return { record, result }
+  }
+
+  /** The run fails also if the app catches the error, because it would go on without the result. */
+  #lacks(name: string): never {
+    const error = new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      `The step ${JSON.stringify(name)} has ended in an earlier run, and its record lacks what this ` +
+        'run uses of its result. Let the step return small, plain data, and give it a new name if ' +
+        'it may run again. Or abandon the action.'
+    )
+    void this.begun.add(() => Promise.reject(error))
+    throw error
   }
 }

@@ -16,10 +16,10 @@ import { recordExpiry, type RunParts, type Sender } from './attempt.ts'
 import { stubsOf, type InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { anyJson, type StoredAnswer } from './stored.ts'
+import type { Turns } from './turns.ts'
 
 export interface TidyingParts extends RunParts {
-  /** Runs `work` when it is the user's turn. */
-  inTurn(user: string, work: () => Promise<void>): Promise<void>
+  readonly turns: Turns
   /** True while this sender, or any, has actions without an answer. */
   isBusy(sender?: string): boolean
 }
@@ -100,7 +100,7 @@ export class Tidying {
     const ending = [...this.#chores.values()].map(async chores => {
       chores.cancel?.()
       await chores.work
-      await this.#parts.inTurn(chores.sender.user, () => this.#expireSeen(chores))
+      await this.#parts.turns.run(chores.sender.user, '', () => this.#expireSeen(chores))
     })
     await Promise.allSettled(ending)
   }
@@ -138,7 +138,11 @@ export class Tidying {
     const { sender, changedMs } = chores
     let againMs: number | undefined
     try {
-      await this.#parts.inTurn(sender.user, async () => void (againMs = await this.#tidy(chores)))
+      await this.#parts.turns.run(
+        sender.user,
+        '',
+        async () => void (againMs = await this.#tidy(chores))
+      )
     } catch (error) {
       againMs = waitMs.again
       const isOutage = this.#parts.signal.aborted || (isStoreError(error) && error.retryable)

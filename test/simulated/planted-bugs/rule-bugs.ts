@@ -270,8 +270,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'step-is-not-recorded',
     breaks: 'each failure of a later line sends the mail again',
     file: 'bindings/actions/steps.ts',
-    find: 'stored ?? unrecorded.get(key) ??',
-    replace: '',
+    find: 'stored ?? unrecorded.get(key)',
+    replace: 'undefined',
     foundBy
   },
   {

@@ -127,17 +127,60 @@ test('a second step of one name fails, and is not taken for the first', async ()
   expect(paid).toEqual(['ada'])
 })
 
-test('a step whose result cannot be stored is reported, and not run again', async () => {
-  const { stage, serve, answerTo } = await openShop()
-  let [mails, runs] = [0, 0]
-  serve(() => ({
+/** The first run of `apply` ends after its step, as `how` says. Later runs call `use` with the result. */
+async function repeatedWith(
+  how: 'throws' | 'crashes',
+  result: unknown,
+  use: (result: unknown) => unknown
+) {
+  const shop = await openShop()
+  const counts = { steps: 0, runs: 0 }
+  const definitionsFor = (process: Process) => ({
     order: doing(async ({ step }) => {
-      await step('mail', () => BigInt(++mails))
-      if (++runs === 1) throw new Error('no stock')
+      const given = await step('render', () => (counts.steps++, result))
+      if (++counts.runs > 1) return use(given)
+      expect(given).toBe(result)
+      if (how === 'throws') throw new Error('no stock')
+      shop.cluster.time.after(0, () => shop.cluster.crash(process.name))
+      return new Promise(() => {})
     })
-  }))
-  expect([await answerTo('order'), mails]).toEqual(['accepted', 1])
+  })
+  shop.serve(definitionsFor)
+  if (how === 'crashes') shop.serve(definitionsFor)
+  return { ...shop, counts }
+}
+
+test.for([
+  ['crashes', 80_000],
+  ['throws', 2_000_000]
+] as const)('after a run that %s, the next gets a PDF of %i bytes', async ([how, bytes]) => {
+  const [pdf, mailed] = [Buffer.alloc(bytes, 200), [] as unknown[]]
+  const { answerTo, counts } = await repeatedWith(how, pdf, given => mailed.push(given))
+  expect([await answerTo('order'), counts.steps]).toEqual(['accepted', 1])
+  expect(mailed.map(given => Buffer.isBuffer(given) && pdf.equals(given))).toEqual([true])
+})
+
+const hugeResponse = { body: 'x'.repeat(300_000) }
+
+test('a result that cannot be recorded is reported, and fails no run that does not use it', async () => {
+  const { stage, answerTo, counts } = await repeatedWith('crashes', hugeResponse, () => undefined)
+  expect([await answerTo('order'), counts.steps]).toEqual(['accepted', 1])
   expect(stage.failures[0]?.error).toMatchObject({ code: 'ERR_VALUE_NOT_SERIALIZABLE' })
+})
+
+test('a run that uses a result which was not recorded fails, even if it catches the error', async () => {
+  const { cluster, stage, send, state, counts } = await repeatedWith(
+    'crashes',
+    hugeResponse,
+    given =>
+      Promise.resolve()
+        .then(() => (given as typeof hugeResponse).body)
+        .catch(() => undefined)
+  )
+  await send('order')
+  await cluster.runUntil(() => state().stuck !== undefined)
+  expect([state().stuck?.name, counts.steps]).toEqual(['order', 1])
+  expect(stage.failures.at(-1)?.error).toMatchObject({ code: 'ERR_VALUE_NOT_SERIALIZABLE' })
 })
 
 test('an update counts once, though its entry has forgotten it while a later line kept failing', async () => {

@@ -185,7 +185,10 @@ test.for([
   ['does not run without its file', { waitsFor: ['file'] }, []]
 ] as const)("an action in a device's backup %s", async ([, fields, expected]) => {
   const { cluster, servers, device, read } = await withStoredAction(fields, false)
-  const backup = await cluster.ask(device, peer => Array.fromAsync(peer.export()))
+  const backup: Uint8Array[] = []
+  await cluster.ask(device, async peer => {
+    for await (const chunk of peer.export()) backup.push(chunk)
+  })
   await cluster.ask(servers[0] ?? expect.unreachable(), peer => peer.import(backup))
   await cluster.run(10_000)
   expect(read).toEqual(expected)
