@@ -780,6 +780,11 @@ export const commitRetryFailuresMax = 8
  */
 export const diskReserveBytesDefault: number = 32 * 1024 * 1024
 /**
+ * Bytes by which deletes and a peer's own notes may exceed `storageBytesMax`, or an eighth of it if
+ * that is more. The tombstone of a small value is larger than that value.
+ */
+export const limitReserveBytesMin: number = 1024 * 1024
+/**
  * Bytes of a record that a browser deletes when its quota is reached, so that deletes still work. A
  * browser does not tell how much is free.
  */

@@ -9,7 +9,16 @@ import type { Logger } from './logger.ts'
 
 /** One change of a batch. */
 export type StorageOperation =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | {
+      readonly type: 'put'
+      readonly key: Uint8Array
+      readonly value: Uint8Array
+      /**
+       * A full storage should still take this put's batch, as far as it has a reserve. It records a
+       * delete, or what the peer needs to go on running.
+       */
+      readonly mayUseReserve?: boolean
+    }
   | { readonly type: 'delete'; readonly key: Uint8Array }
 
 /** A row of a scan. */

@@ -31,6 +31,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/day/run.ts',
     shows: 'writes, text, actions and files of one device have one order, state and sign-out'
   },
+  'full-disk': {
+    script: 'full-disk/run.ts',
+    shows: 'users log in, read and delete on a disk without a free byte; needs root'
+  },
   workerd: {
     script: 'installing/workerd.ts',
     shows: "a client works inside Cloudflare's workerd"

@@ -11,7 +11,7 @@
  * - After a failed write the engine is closed and opened again before anything else is written:
  *   what a failed flush left behind is unknown, and only reading it back tells.
  * - A share of the disk is left free, so that a full disk refuses growth early and still takes
- *   deletes.
+ *   deletes (see disk-reserve.ts).
  * - A folder whose files are incomplete is repaired where that loses nothing, and otherwise refused
  *   and left untouched (see level-repair.ts).
  * - A folder that is deleted or unmounted while it is open takes no further write:
@@ -41,7 +41,7 @@ import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
 import { isAsClosed } from './closing-note.ts'
-import { diskSpace } from './disk-space.ts'
+import { DiskReserve } from './disk-reserve.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { keyText, scanBounds } from '../rows/key-text.ts'
@@ -56,8 +56,6 @@ import { claimFolder, noteRows, type FolderClaim } from './storage-folder.ts'
 
 /** Reads of more keys than this wait for a thread instead of holding up the event loop. */
 const SYNCHRONOUS_KEYS_MAX = 64
-/** Bytes committed between two checks of the free space of the disk. */
-const ROOM_CHECK_BYTES = 1024 * 1024
 const FIRST_PAGE_ROWS = 16
 
 /** Options of {@link filesystemStorage}. */
@@ -68,7 +66,8 @@ export interface FilesystemStorageOptions {
    */
   readonly bytesMax?: number
   /**
-   * Bytes to leave free on the disk; below it only writes that do not grow the storage pass.
+   * Bytes to leave free on the disk; below it only deletes, a peer's own notes and writes that do
+   * not grow the storage pass.
    * @default 32 MiB
    */
   readonly reserveBytes?: number
@@ -95,7 +94,7 @@ export function filesystemStorage(folder: string, options: FilesystemStorageOpti
 class FilesystemStorage implements Storage {
   readonly #location: string
   readonly #limit: ByteLimit
-  readonly #reserveBytes: number
+  readonly #reserve: DiskReserve
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({
     commit: batches => this.#commit(batches),
@@ -119,13 +118,11 @@ class FilesystemStorage implements Storage {
   #mayBeCopy = true
   #bytes = 0
   #recovered = 0
-  #bytesUntilRoomCheck = 0
-  #hasRoom = true
 
   constructor(location: string, options: FilesystemStorageOptions) {
     this.#location = location
     this.#limit = new ByteLimit(options.bytesMax)
-    this.#reserveBytes = options.reserveBytes ?? diskReserveBytesDefault
+    this.#reserve = new DiskReserve(options.reserveBytes ?? diskReserveBytesDefault)
     this.#lifecycle = new Lifecycle(location)
   }
 
@@ -292,7 +289,11 @@ class FilesystemStorage implements Storage {
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
     try {
       const engine = await this.#healthyEngine()
-      await this.#checkRoom()
+      await this.#reserve.beforeCommit().catch((error: unknown) => {
+        // A folder that is gone has no disk to look at.
+        this.#watch?.assertThere()
+        throw error
+      })
       void this.#absent.refresh()
       const lookUp = (key: Uint8Array, text: string): number => {
         const bytes = this.#sizes.get(text) ?? engine.rowBytes(key)
@@ -301,7 +302,9 @@ class FilesystemStorage implements Storage {
       }
       const plan = new CommitPlan({
         bytes: this.#bytes,
-        refuse: (bytes, growth) => this.#refuse(bytes, growth),
+        refuse: (bytes, growth, mayUseReserve) =>
+          (mayUseReserve ? undefined : this.#reserve.refuse(growth)) ??
+          this.#limit.refuse(bytes, growth, mayUseReserve),
         rowBytes: (key, text) => this.#absent.changing(key, text, lookUp)
       })
       const refusals = batches.map(batch => plan.admit(batch))
@@ -321,29 +324,14 @@ class FilesystemStorage implements Storage {
       key,
       this.#damaged.get(keyText(key)) as Uint8Array
     ])
+    await this.#reserve.take(plan.operations.reduce((sum, each) => sum + bytesOf(each), 0))
     this.#isSuspect = true
     await engine.commit(plan.operations, plan.bytes, aside)
     this.#watch?.assertCommitted()
     this.#isSuspect = false
     for (const [key] of aside) this.#damaged.delete(keyText(key))
-    this.#bytesUntilRoomCheck -= Math.max(ROOM_CHECK_BYTES / 256, plan.bytes - this.#bytes)
     this.#bytes = plan.bytes
     this.#sizes.committed(plan.changed)
-  }
-
-  #refuse(bytes: number, growth: number): StoreError | undefined {
-    if (this.#hasRoom) return this.#limit.refuse(bytes, growth)
-    const message = `The disk of the storage ${this.#location} has less than ${this.#reserveBytes} bytes left. Free some space on it, or delete something.`
-    return new StoreError('ERR_QUOTA', message, {
-      details: { folder: this.#location, reserveBytes: this.#reserveBytes, growth }
-    })
-  }
-
-  async #checkRoom(): Promise<void> {
-    if (this.#hasRoom && this.#bytesUntilRoomCheck > 0) return
-    const { freeBytes } = await diskSpace(this.#path)
-    this.#hasRoom = freeBytes >= this.#reserveBytes
-    this.#bytesUntilRoomCheck = ROOM_CHECK_BYTES
   }
 
   /** The engine, opened again first when a write failed since. */
@@ -360,6 +348,7 @@ class FilesystemStorage implements Storage {
     if (this.#engine === undefined) this.#watch?.assertFolder()
     else this.#watch?.assertThere()
     await this.#closeEngine()
+    await this.#reserve.beforeOpening(this.#path)
     this.#sizes.clear()
     this.#absent.clear()
     const hasRows =
@@ -387,6 +376,10 @@ class FilesystemStorage implements Storage {
     if (engine !== undefined) await this.#watch?.noteClosing()
     await engine?.close()
   }
+}
+
+function bytesOf(operation: StorageOperation): number {
+  return operation.key.length + (operation.type === 'put' ? operation.value.length : 0)
 }
 
 /** Pages grow while their rows are small. */

@@ -305,7 +305,7 @@ class IndexedDbStorage implements Storage {
         this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
       const plan = new CommitPlan({
         bytes: this.#bytes,
-        refuse: (bytes, growth) => this.#limit.refuse(bytes, growth),
+        refuse: (...growing) => this.#limit.refuse(...growing),
         rowBytes: rowBytesOf
       })
       const refusals = batches.map(batch => plan.admit(batch))

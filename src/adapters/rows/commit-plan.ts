@@ -7,6 +7,7 @@
  * the bytes of its key and its value.
  */
 import { StoreError } from '../../core/errors.ts'
+import { limitReserveBytesMin } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { keyText } from './key-text.ts'
 
@@ -15,7 +16,7 @@ export interface CommitPlanStart {
   /** Accounted bytes before the commit. */
   readonly bytes: number
   /** Why the storage may not grow from `bytes` by `growth`, or `undefined` when it may. */
-  readonly refuse: (bytes: number, growth: number) => StoreError | undefined
+  readonly refuse: (bytes: number, growth: number, mayUseReserve: boolean) => StoreError | undefined
   /** Accounted bytes of a stored row, 0 when absent. */
   readonly rowBytes: (key: Uint8Array, text: string) => number
 }
@@ -52,6 +53,7 @@ export class CommitPlan {
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
     const [texts, sizes] = [this.#texts, this.#sizes]
     let growth = 0
+    let mayUseReserve = false
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation
       const text = (texts[index] = keyText(operation.key))
@@ -60,8 +62,9 @@ export class CommitPlan {
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
       this.changed.set(text, after)
       growth += after - before
+      mayUseReserve ||= operation.type === 'put' && operation.mayUseReserve === true
     }
-    const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth) : undefined
+    const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth, mayUseReserve) : undefined
     if (refusal !== undefined) {
       for (let index = batch.length - 1; index >= 0; index--)
         this.changed.set(texts[index] as string, sizes[index] as number)
@@ -73,10 +76,12 @@ export class CommitPlan {
   }
 }
 
-/** Refuses growth past `bytesMax` with `ERR_QUOTA`. */
+/** Refuses growth past `bytesMax` with `ERR_QUOTA`. The reserve lies beyond it. */
 export function refuseBeyond(bytesMax: number | undefined): CommitPlanStart['refuse'] {
-  return (bytes, growth) => {
-    if (bytesMax === undefined || bytes + growth <= bytesMax) return undefined
+  return (bytes, growth, mayUseReserve) => {
+    if (bytesMax === undefined) return undefined
+    const reserveBytes = mayUseReserve ? Math.max(bytesMax / 8, limitReserveBytesMin) : 0
+    if (bytes + growth <= bytesMax + reserveBytes) return undefined
     const message = `The storage is full: it holds ${bytes} bytes, and ${growth} more would exceed its limit of ${bytesMax}. Delete something or raise the limit.`
     return new StoreError('ERR_QUOTA', message, { details: { bytes, growth, bytesMax } })
   }

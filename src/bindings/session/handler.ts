@@ -97,8 +97,11 @@ export function sessionHandlerOn<Extra>(
       const { user, limits } = who
       const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
       const signed = JSON.stringify([who.grants, limits])
-      const ticket = issueTicket(key, { cluster: peer.cluster, peerId, grants, limits, lifetimeMs })
-      await devices.add(user, peerId)
+      const terms = { cluster: peer.cluster, peerId, grants, limits }
+      // Signing comes first, so that what is no peer id is never noted.
+      let ticket = issueTicket(key, { ...terms, lifetimeMs })
+      const allowedMs = await devices.add(user, peerId)
+      if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // A `renew` of a moment ago has missed this ticket, whose grants were read before it.
       who = await checkedLogin(request, extra)
       if (JSON.stringify([who.grants, who.limits]) === signed) return ticket

@@ -136,7 +136,11 @@ export interface PeerOptions {
    * @default 86,400,000 (24 hours)
    */
   readonly tombstoneGraceMs?: number | undefined
-  /** Maximum number of bytes to store. @default unlimited under Node.js, 256 MiB in a browser */
+  /**
+   * Maximum number of bytes to store. Deletes and the peer's own notes may exceed it by an eighth,
+   * or by 1 MiB if that is more.
+   * @default unlimited under Node.js, 256 MiB in a browser
+   */
   readonly storageBytesMax?: number | undefined
   /**
    * Maximum number of keys to store. Handoff, repair and joins stop at 15/16 of it: raise it before

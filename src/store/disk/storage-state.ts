@@ -35,6 +35,7 @@ import {
   settledRingKey
 } from '../../protocol/machine/storage-layout.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
+import { withReserve } from './reserve-use.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
@@ -165,7 +166,7 @@ export async function loadStorageState(
     damagedRows
   }
   if (storage.status().recovered > 0) made.push(...distrustIndex)
-  if (made.length > 0) await storage.write(made)
+  if (made.length > 0) await storage.write(isNew ? made : withReserve(made))
   await markFormat(format, storage)
   await ensureIndexed(storage)
   return { ...state, sums: await storedSums(storage) }

@@ -32,6 +32,7 @@ import type { Instant } from '../../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
+import { withReserve } from '../disk/reserve-use.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
 import { reasonOf } from '../../support/text.ts'
 
@@ -303,7 +304,7 @@ export class Driver {
     }
     this.writes.begun += 1
     this.#callStorage(
-      storage => storage.write(batch),
+      storage => storage.write(withReserve(batch)),
       () => this.#writeEnded(written),
       error => this.#writeEnded(this.#failure(error, fail))
     )

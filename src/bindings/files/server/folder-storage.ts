@@ -66,10 +66,20 @@ export function folderStorage(folder: string): FileStorage {
       copy: (from, to) => writeWhole(root, join(root, to), piecesOf(join(root, from)), publishOnce),
       delete: async path => {
         const mark = join(marks, path)
-        await makeFolder(dirname(mark))
-        await writeFile(mark, '', { mode: 0o600 })
-        await syncFolder(dirname(mark))
-        await rm(join(root, path), { force: true })
+        const makeMark = async (): Promise<void> => {
+          await makeFolder(dirname(mark))
+          await writeFile(mark, '', { mode: 0o600 })
+          await syncFolder(dirname(mark))
+        }
+        const removeBytes = (): Promise<void> => rm(join(root, path), { force: true })
+        await makeMark().catch(async (error: unknown) => {
+          const { code } = error as NodeJS.ErrnoException
+          if (code !== 'ENOSPC' && code !== 'EDQUOT') throw error
+          // On a full disk, only the file itself can make room for its mark.
+          await removeBytes()
+          await makeMark()
+        })
+        await removeBytes()
         await rm(join(arrivals, path), { force: true })
       },
       isDeleted: async path => (await fileAt(marks, path)) !== undefined,
