@@ -21,6 +21,21 @@ export async function shortText({ body }: Response, bytesMax = 16_384): Promise<
   return text
 }
 
+/**
+ * True for the answer at the end of a redirect that has led away from `url`, as a guard leads to its
+ * login page. A redirect that only changes the host, a prefix or the last slash stays with `url`.
+ * Nor is it a login that has ended if the page there says that the site is down.
+ */
+export function isLedAway(response: Response, url: string): boolean {
+  const { redirected, status, headers } = response
+  if (!redirected || status >= 500 || status === 429 || headers.has('retry-after')) return false
+  const pathOf = (of: string): string =>
+    new URL(of, globalThis.location?.href ?? response.url).pathname.replace(/\/$/, '')
+  const [asked, reached] = [pathOf(url), pathOf(response.url)]
+  const isSame = asked === '' ? reached === '' : reached.endsWith(asked)
+  return !isSame && !/maintenance/i.test(reached)
+}
+
 /** The code in an error of S3, such as `NoSuchKey`. */
 export function s3CodeOf(text: string): string | undefined {
   return /<Code>([\w.]{1,64})<\/Code>/.exec(text)?.[1]

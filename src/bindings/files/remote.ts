@@ -3,7 +3,7 @@
  * that is refused, or is stored already, costs no bytes, and one that has broken off goes on.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { mediaTypeOf, shortText } from './answers.ts'
+import { isLedAway, mediaTypeOf, shortText } from './answers.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { segmentOfUser } from './reference.ts'
 import { errorOf, errorOfS3, fieldsOf, foreignAnswer, otherSize } from './remote-errors.ts'
@@ -47,8 +47,11 @@ const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
 /** A permit has the signed URLs of some parts. */
 const permitBytesMax = 256 * 1024
 
+/** By the peer of a session, which hears of each failed request: its login may have ended. */
+export const failureListeners: WeakMap<object, (error: StoreError) => void> = new WeakMap()
+
 export class Remote {
-  readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers'>
+  readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>
   readonly #put: Device['put']
   /**
    * A proxy passes a request on only when it has all of it, so a break costs the part that is under
@@ -57,7 +60,10 @@ export class Remote {
   #unbrokenBytes = 4 * partBytes.first
   #partBytesMax = partBytesMax
 
-  constructor(options: Pick<FilesOptions, 'url' | 'user' | 'headers'>, put: Device['put']) {
+  constructor(
+    options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>,
+    put: Device['put']
+  ) {
     this.#options = options
     this.#put = put
   }
@@ -97,7 +103,7 @@ export class Remote {
   /** Frees the room of an upload at once. The handler does so later in any case. */
   abandon(path: string, ended: AbortSignal): void {
     const url = `${this.#urlOf(path)}?upload`
-    watched(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
+    this.#watched(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
       () => {}
     )
   }
@@ -138,7 +144,7 @@ export class Remote {
     ended: AbortSignal,
     onPart: (part: Uint8Array<ArrayBuffer>) => Promise<void>
   ): Promise<void> {
-    return watched(ended, async (signal, moved) => {
+    return this.#watched(ended, async (signal, moved) => {
       const { bytes, offset } = file
       const response = await this.#open(file.path, offset, signal)
       const [type, { status, headers }] = [mediaTypeOf(response), response]
@@ -190,7 +196,7 @@ export class Remote {
   ): Promise<void> {
     let sent = permit.offset ?? 0
     const put = async (url: string | undefined, body: Blob, given: Upload['headers']) => {
-      const status = await watched(ended, async (signal, moved) => {
+      const status = await this.#watched(ended, async (signal, moved) => {
         const isToHandler = url === undefined
         const answer = await this.#put({
           url: url ?? `${this.#uploadUrl(row)}&upload`,
@@ -239,7 +245,7 @@ export class Remote {
   }
 
   #permit(method: string, url: string, ended: AbortSignal): Promise<Permit> {
-    return watched(ended, async signal => {
+    return this.#watched(ended, async signal => {
       const response = await this.#fetch(method, url, signal)
       const permit = fieldsOf(await shortText(response, permitBytesMax))
       if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
@@ -260,9 +266,18 @@ export class Remote {
     // Whatever a proxy says of caching, the browser must keep no copy that outlasts a sign-out.
     const init = { method, headers, signal, credentials: 'include', cache: 'no-store' } as const
     const response = await fetch(url, init)
+    if (mediaTypeOf(response) === 'text/html' && isLedAway(response, url))
+      throw new StoreError('ERR_NOT_ADMITTED', 'The request for the file was led to a login page.')
     if (!response.ok) throw errorOf(response.status, await shortText(response))
     return response
   }
+
+  readonly #watched: typeof watched = (ended, request) =>
+    watched(ended, request).catch((error: unknown) => {
+      const { peer } = this.#options
+      if (peer !== undefined && isStoreError(error)) failureListeners.get(peer)?.(error)
+      throw error
+    })
 }
 
 /** Ends a request that stands still, and gives every failure a code. */

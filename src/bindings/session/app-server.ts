@@ -1,6 +1,7 @@
 /** The page's requests to `sessionHandler`. */
 import { StoreError } from '../../core/errors.ts'
 import { shortText } from '../files/answers.ts'
+import { fetchUnlessLedAway, isTurnedAway, type Answer } from './turned-away.ts'
 import type { SessionOptions } from './types.ts'
 import { userHeader } from './user-header.ts'
 
@@ -21,7 +22,7 @@ export class AppServer {
     this.#options = options
   }
 
-  /** `undefined` if nobody is logged in. */
+  /** `undefined` if nobody is logged in, by the word of the handler or of a guard before it. */
   async account(timeoutMs: number): Promise<Account | undefined> {
     const names = ['user', 'authority'] as const
     return this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
@@ -45,17 +46,17 @@ export class AppServer {
     names: readonly Name[]
   ): Promise<Record<Name, string> | undefined> {
     const url = this.#options.url.replace(/\/$/, '') + route
-    const { status, fields } = await this.#fetch(method, url, user, signal).catch(
-      (cause: unknown) => {
-        throw new StoreError('ERR_NETWORK', `The app server cannot be reached at ${url}.`, {
-          cause
-        })
-      }
-    )
-    if (status === 401) return undefined
+    const answer = await this.#fetch(method, url, user, signal).catch((cause: unknown) => {
+      throw new StoreError('ERR_NETWORK', `The app server cannot be reached at ${url}.`, {
+        cause
+      })
+    })
+    if (answer === undefined || answer.response.status === 401) return undefined
+    const [{ status }, { fields }] = [answer.response, answer]
     // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
     if (status === 200 && names.every(name => typeof fields[name] === 'string'))
       return Object.fromEntries(names.map(name => [name, fields[name]])) as Record<Name, string>
+    if (method === 'GET' && isTurnedAway(answer, url)) return undefined
     const { message } = Object(fields['error']) as { message?: unknown }
     const why = typeof message === 'string' ? message : 'That is no answer of sessionHandler.'
     throw new StoreError('ERR_NETWORK', `${url} answered ${status}. ${why}`, {
@@ -68,14 +69,20 @@ export class AppServer {
     url: string,
     user: string | undefined,
     signal: AbortSignal
-  ): Promise<{ status: number; fields: Record<string, unknown> }> {
+  ): Promise<Answer | undefined> {
     // The app's `headers` heeds no signal, and may wait for a token while the device is offline.
-    const headers = await new Promise<Record<string, string>>((resolve, reject) => {
+    const own = await new Promise<Record<string, string>>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason as Error))
       this.headers(user).then(resolve, reject)
     })
-    const response = await fetch(url, { method, headers, signal, credentials: 'include' })
-    return { status: response.status, fields: fieldsOf(await shortText(response, answerBytesMax)) }
+    const headers = new Headers(own)
+    // Many guards answer 401 then, and do not redirect.
+    if (!headers.has('accept')) headers.set('accept', 'application/json')
+    const init = { method, headers, signal, credentials: 'include' } as const
+    const response = await (method === 'GET' ? fetchUnlessLedAway(url, init) : fetch(url, init))
+    if (response === undefined) return undefined
+    const text = await shortText(response, answerBytesMax)
+    return { response, text, fields: fieldsOf(text) }
   }
 }
 

@@ -13,6 +13,7 @@ export class Login {
   readonly memory: LoginMemory
   readonly #cluster: string
   readonly #logOut: SessionOptions['logOut']
+  #isChecking = false
 
   constructor(options: SessionOptions) {
     this.server = new AppServer(options)
@@ -57,20 +58,29 @@ export class Login {
 
   /** The ticket of a peer of that account. Each answer of the server is news of the login. */
   async ticket(account: Account, peerId: string, signal: AbortSignal): Promise<string> {
-    const ticket = await this.server.ticket(account.user, peerId, signal)
+    const ticket = await this.server
+      .ticket(account.user, peerId, signal)
+      .catch(async (error: unknown) => {
+        // A guard may have turned the request away. So may a filter that refuses each POST.
+        if (!signal.aborted) await this.#check(account.user).catch(() => undefined)
+        throw error
+      })
     if (ticket === undefined) {
       // A token may just have been replaced, or somebody else may be logged in.
-      await this.check(account.user).catch(() => this.#ended(account.user, undefined))
+      await this.#check(account.user).catch(() => this.#ended(account.user, undefined))
       throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
     }
     if (this.memory.read().login === 'ended') this.memory.write({ login: 'active', ...account })
     return ticket
   }
 
-  /** Asks whether that user is still logged in. */
-  async check(user: string): Promise<void> {
-    const account = await this.server.account(answerMs.needed)
-    if (account?.user !== user) this.#ended(user, account)
+  /** Asks in the background whether that user is still logged in. */
+  doubt(user: string): void {
+    if (this.#isChecking || !this.memory.isActive(user)) return
+    this.#isChecking = true
+    void this.#check(user)
+      .catch(() => undefined)
+      .finally(() => (this.#isChecking = false))
   }
 
   /** The user's data has been deleted. */
@@ -88,6 +98,11 @@ export class Login {
   async logOut(): Promise<void> {
     const [asked] = await Promise.allSettled([this.server.account(answerMs.needed)])
     await this.#endLogin(asked.status === 'fulfilled')
+  }
+
+  async #check(user: string): Promise<void> {
+    const account = await this.server.account(answerMs.needed)
+    if (account?.user !== user) this.#ended(user, account)
   }
 
   async #endLogin(isServerReached: boolean): Promise<void> {

@@ -10,6 +10,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
+import { failureListeners } from '../files/remote.ts'
 import type { Files, FilesOptions } from '../files/types.ts'
 import { following } from '../parts/work.ts'
 import { noteLogin } from '../rendered/page-logins.ts'
@@ -49,6 +50,10 @@ export async function openSessionOn(
     storage,
     join,
     ticket: ({ peerId, signal }) => login.ticket({ user, authority }, peerId, signal)
+  })
+  // A ticket outlasts its login, so a request for a file may be the first to meet the end.
+  failureListeners.set(peer, ({ code }) => {
+    if (['ERR_NOT_ADMITTED', 'ERR_FORBIDDEN', 'ERR_NETWORK'].includes(code)) login.doubt(user)
   })
   try {
     const files = await openFiles({
@@ -106,7 +111,6 @@ class UserSession implements Session {
     // This listener is the first, so no screen says 'signed out' before the login has ended.
     signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
     signal.addEventListener('abort', this.#followLogin())
-    signal.addEventListener('abort', this.#followUploads())
     addEventListener('beforeunload', this.#beforeUnload, { signal })
   }
 
@@ -181,14 +185,6 @@ class UserSession implements Session {
       if (login === 'active' && before === 'ended') this.peer.renewTicket().catch(() => undefined)
       before = login
       noteLogin(this.peer.cluster, login === 'active' ? this.user : undefined)
-    })
-  }
-
-  /** A ticket outlasts its login, so the handler for files may be the first to tell of the end. */
-  #followUploads(): () => void {
-    return this.files.uploads().subscribe(({ error }) => {
-      if (error?.code === 'ERR_NOT_ADMITTED' && this.#readLogin() === 'active')
-        this.#login.check(this.user).catch(() => undefined)
     })
   }
 

@@ -20,6 +20,8 @@ const direct: Network = (_request, answer) => answer()
 const offline: Network = () => Promise.reject(new TypeError('Failed to fetch'))
 const isTicket = ({ method }: Request): boolean => method === 'POST'
 
+const photoOfBen = { path: `ben/photos/${'0'.repeat(32)}`, size: 1, type: '', hash: '0'.repeat(64) }
+
 let browsers = 0
 
 /** A browser in which Ada is logged in, and her site. */
@@ -168,13 +170,48 @@ test('a 401 ends the login if the server cannot be asked again', async () => {
   expect(session?.login().snapshot()).toBe('ended')
 })
 
+/** A guard before the handlers, which answers 403 once the login has ended. */
+const guarding: Network = async () => new Response('Forbidden', { status: 403 })
+
+test.each<[string, (session: Session) => Promise<unknown>]>([
+  ['a ticket', session => session.peer.renewTicket()],
+  ['an upload', session => session.files.add('photos', new Blob(['receipt']))],
+  ['a download', session => session.files.get(photoOfBen)]
+])('a guard that turns %s away has ended the login', async (_request, ask) => {
+  const { state, open } = await browser()
+  const session = (await open()) as Session
+  state.network = guarding
+  ask(session).catch(() => undefined)
+  await when(session.login(), login => login === 'ended')
+  await session.close()
+  state.network = offline
+  await expect(open()).rejects.toMatchObject({ code: 'ERR_NETWORK' })
+})
+
+test('a filter that refuses each POST has not ended the login', async () => {
+  const { state, open } = await browser()
+  const session = await open()
+  state.network = (request, answer) => (isTicket(request) ? guarding : direct)(request, answer)
+  await expect(session?.peer.renewTicket()).rejects.toThrow(/answered 403/)
+  expect(session?.login().snapshot()).toBe('active')
+})
+
+test('a sign-out behind a guard is complete, although the login had ended before it', async () => {
+  const { state, open, logOut } = await browser()
+  const session = await open(logOut)
+  state.network = guarding
+  await session?.signOut()
+  expect(session?.login().snapshot()).toBe('signed out')
+})
+
 test('a page that has opened as the last user goes over to the user who is logged in', async () => {
   const { cluster, state, open } = await browser()
   await (await open())?.close()
   state.user = 'ben'
   state.network = (request, answer) => {
+    if (!isTicket(request)) return offline(request, answer)
     state.network = direct
-    return offline(request, answer)
+    return answer()
   }
   const { view } = new PageSession(cluster, open)
   const shown = await when(view, ({ login }) => login !== undefined)
