@@ -13,7 +13,7 @@ import { rowsByGroup, wrongRows, type SourceName } from './given-rows.ts'
 import { ListCopies, ownList } from './list-copies.ts'
 import { unreadable, type CopyParts, type ListCopy } from './list-copy.ts'
 import { isSameValue } from './same-value.ts'
-import type { Derivation, DeriveOptions } from './types.ts'
+import type { Derivation, DeriveOptions, Lists } from './types.ts'
 
 /** A row that may differ from its source. */
 interface Doubt {
@@ -271,7 +271,7 @@ export class Deriver<Source, Value, Group> implements Derivation {
     let before: Value | undefined
     const { dot } = await list.update(doubt.id, old => ((before = old), value))
     if (doubt.writes === 1) return
-    const { value: after, error } = await list.get(doubt.id)
+    const { value: after, error } = await read(list, doubt.id)
     const { siblings } = await this.#peer.get([list.list, doubt.id])
     const isOwn = siblings.length > 0 && siblings.every(sibling => sibling.dot === dot)
     if (isOwn && error !== undefined) throw error
@@ -331,4 +331,15 @@ function unsteady({ list }: { readonly list: string }): StoreError {
 
 function ended(): StoreError {
   return new StoreError('ERR_CLOSED', 'This derivation has ended. Call derive again.')
+}
+
+/** Without `get`, an update that writes nothing reads the entry. */
+async function read<Value>(
+  list: Lists<Value>,
+  id: string
+): Promise<{ readonly value: Value | undefined; readonly error?: Error | undefined }> {
+  if (list.get !== undefined) return await list.get(id)
+  let value: Value | undefined
+  await list.update(id, old => void (value = old))
+  return { value }
 }

@@ -12,10 +12,9 @@ export interface DerivedRow<Value> {
 }
 
 /** The calls that `derive` makes of a collection of either kind. */
-export interface Lists<Value> extends Pick<
-  Collection<Value>,
-  'list' | 'changes' | 'get' | 'update'
-> {
+export interface Lists<Value> extends Pick<Collection<Value>, 'list' | 'changes' | 'update'> {
+  /** A wrapper that was written for 0.3.0 has none. */
+  readonly get?: Collection<Value>['get']
   in(group: string): Lists<Value>
 }
 

@@ -28,6 +28,11 @@ export interface ReadOptions {
   readonly suspend?: boolean | undefined
 }
 
+// A hook of the app may take its options as `Parameters<typeof useEntries>[1]`, in which the rows are
+// `unknown`. Those have a member of their own here, so that they do not make `Value` unknown too.
+type InitialEntries<Value> = InitialOption<RenderedEntries<Value> | RenderedEntries<unknown>>
+type InitialEntry<Value> = InitialOption<RenderedEntry<Value> | RenderedEntry<unknown>>
+
 export interface Synced {
   /** `undefined` without a peer. */
   readonly sync: SyncState | undefined
@@ -48,12 +53,13 @@ export function useEntries<Value>(
     limit,
     initial,
     ...range
-  }: ReadOptions & InitialOption<RenderedEntries<Value>> & Omit<WatchRangeOptions, 'signal'> = {}
+  }: ReadOptions & InitialEntries<Value> & Omit<WatchRangeOptions, 'signal'> = {}
 ): LiveEntries<Value> & Synced {
   const open = (
     each: CollectionReads<Value>,
     rendered?: Rendered<Value>
-  ): Live<LiveEntries<Value>> => each.live({ ...range, limit, initial: rendered as typeof initial })
+  ): Live<LiveEntries<Value>> =>
+    each.live({ ...range, limit, initial: rendered as RenderedEntries<Value> | undefined })
   const state = useRead(collection, { part: range, limit, suspend, initial }, open, unknownEntries)
   return { ...state, sync: useSyncState(collection) }
 }
@@ -66,12 +72,13 @@ export function useEntries<Value>(
 export function useEntry<Value>(
   collection: CollectionReads<Value> | undefined,
   id: string,
-  { suspend, initial }: ReadOptions & InitialOption<RenderedEntry<Value>> = {}
+  { suspend, initial }: ReadOptions & InitialEntry<Value> = {}
 ): LiveEntry<Value> & Synced {
   const state = useRead<Value, LiveEntry<Value>>(
     collection,
     { part: id, suspend, initial },
-    (each, rendered) => each.liveEntry(id, { initial: rendered as typeof initial }),
+    (each, rendered) =>
+      each.liveEntry(id, { initial: rendered as RenderedEntry<Value> | undefined }),
     unknownEntry
   )
   return { ...state, sync: useSyncState(collection, id) }
@@ -188,7 +195,7 @@ interface Opened<Value, State> {
   readonly done?: Promise<void>
 }
 
-interface Asked<Value> extends ReadOptions, InitialOption<Rendered<Value>> {
+interface Asked extends ReadOptions, InitialOption<Rendered> {
   readonly part: string | WatchRangeOptions
   readonly limit?: number | undefined
 }
@@ -202,7 +209,7 @@ interface Drawn<Value, State> {
 
 function useRead<Value, State extends Read>(
   collection: CollectionReads<Value> | undefined,
-  { part, limit, initial, suspend = false }: Asked<Value>,
+  { part, limit, initial, suspend = false }: Asked,
   open: (collection: CollectionReads<Value>, rendered?: Rendered<Value>) => Live<State>,
   unknown: State
 ): State {
@@ -210,7 +217,9 @@ function useRead<Value, State extends Read>(
   // This outlasts a change of the limit. A collection remembers what it has decoded, so the first
   // one stays in use.
   const drawn = useMemo(
-    (): Drawn<Value, State> => ({ rendered: fitting(initial, collection, part) }),
+    (): Drawn<Value, State> => ({
+      rendered: fitting(initial, collection, part) as Rendered<Value> | undefined
+    }),
     [collection?.peer ?? initial, name]
   )
   const { rendered } = drawn

@@ -81,7 +81,7 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
       for (const run of runs) run.follow(groups)
     },
     acceptMutations: async ({ mutations }, others = []) => {
-      const accepted = [table, ...others.map(tableOf)]
+      const accepted = [table, ...(typeof others === 'number' ? [] : others.map(tableOf))]
       if (accepted.includes(undefined))
         throw new StoreError(
           'ERR_OPTIONS',

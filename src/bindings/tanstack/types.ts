@@ -69,7 +69,8 @@ export interface RowsUtils {
   /**
    * Writes the mutations of this collection that a transaction of your own has. Call it in the
    * transaction's `mutationFn`. The mutations of `others`, which are tables of the same peer, go
-   * into the same batch, as a move from one table to another needs.
+   * into the same batch, as a move from one table to another needs. The index that `map` passes
+   * in their place is ignored.
    *
    * @example createTransaction({ mutationFn: ({ transaction }) => cardRows.utils.acceptMutations(transaction) })
    */
@@ -77,7 +78,7 @@ export interface RowsUtils {
     transaction: {
       readonly mutations: readonly PendingMutation[]
     },
-    others?: readonly { readonly utils: object }[]
+    others?: readonly { readonly utils: object }[] | number
   ) => Promise<void>
 }
 

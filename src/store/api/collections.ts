@@ -186,11 +186,14 @@ export interface CollectionReads<Value> {
   ): Live<LiveEntries<Value>>
   /**
    * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It
-   * shows this tab's edits within their calls.
+   * shows this tab's edits within their calls. It ignores the index of `ids.map(items.liveEntry)`.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */
-  liveEntry(id: string, options?: InitialOption<RenderedEntry<Value>>): Live<LiveEntry<Value>>
+  liveEntry(
+    id: string,
+    options?: InitialOption<RenderedEntry<Value>> | number
+  ): Live<LiveEntry<Value>>
   /**
    * Returns a live value that says whether the writes of one entry, or of all, are on a server.
    *

@@ -217,7 +217,8 @@ export function collectionReads<Value>(
       )
     },
     liveEntry: (id, options) => {
-      const { first, subjectOf, noteShown } = beginning<LiveEntry<Value>>(options?.initial, id)
+      const initial = typeof options === 'number' ? undefined : options?.initial
+      const { first, subjectOf, noteShown } = beginning<LiveEntry<Value>>(initial, id)
       return following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(
         peer.stopped(),
         unknownEntry,

@@ -352,7 +352,8 @@ describe('writing', () => {
     const { atServer, rows, stored } = await begin()
     const edit = createTransaction({
       autoCommit: false,
-      mutationFn: ({ transaction }) => rows.utils.acceptMutations(transaction)
+      // `map` passes an index where other tables could stand.
+      mutationFn: ({ transaction }) => Promise.all([transaction].map(rows.utils.acceptMutations))
     })
     edit.mutate(() =>
       rows.update('tea', draft => {

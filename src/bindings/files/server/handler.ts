@@ -46,11 +46,30 @@ export interface FilesHandler<Extra = void> {
    */
   delete(file: { readonly path: string }): Promise<void>
   /**
+   * Deletes all files of a group. The result also fits where a program of 0.3.0 expects `void`.
+   *
+   * @hidden
+   */
+  deleteGroup<Wanted = DeletedFiles>(
+    this: void,
+    group: string
+  ): Promise<Wanted extends void ? Wanted : DeletedFiles>
+  /**
    * Deletes all files of a group. Take away its grants first, or devices upload more.
    *
    * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
    */
   deleteGroup(this: void, group: string, options?: GroupOptions): Promise<DeletedFiles>
+  /**
+   * The compiler takes the last signature for `groups.map(handle.deleteGroup)`, which passes an index.
+   *
+   * @hidden
+   */
+  deleteGroup<Result extends DeletedFiles & void>(
+    this: void,
+    group: string,
+    options?: GroupOptions | number
+  ): Promise<Result>
   /**
    * A page of the files of a group.
    *
