@@ -53,7 +53,7 @@ export async function serve(options: Partial<FilesHandlerOptions> = {}) {
     ...options
   })
   const answers: Promise<Response>[] = []
-  const listener = nodejsListener(request => {
+  const listener = nodejsListener((request: Request) => {
     const answer = handle(request)
     answers.push(answer)
     return answer
