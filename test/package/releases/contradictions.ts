@@ -29,15 +29,7 @@ export interface Contradiction {
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
   '30c5d83': [
-    { change: 'A user can delete their own files by default.', advice: /`mayDelete: 'nobody'`/ },
-    {
-      change: 'The second arguments of `decide` and `apply` have a further member each.',
-      advice: /calls `decide` or `apply` itself/,
-      excuses: {
-        check: 'signatures',
-        finding: /^(Applying\.step|Deciding\.sentAt) is required now$/
-      }
-    }
+    { change: 'A user can delete their own files by default.', advice: /`mayDelete: 'nobody'`/ }
   ],
   '817c4ac': [
     {
@@ -59,6 +51,15 @@ export const contradictions: Readonly<Record<string, readonly Contradiction[]>> 
     {
       change: 'The key of a Yjs document no longer has its text.',
       advice: /Read the document with `syncDoc/
+    },
+    {
+      change: 'Four types that only tests and adapters use have changed.',
+      advice: /Types that only tests and adapters use/,
+      excuses: {
+        check: 'signatures',
+        finding:
+          /^((Collection|RangeChange): written by|PutInput\.context: read|Storage\.open: given to map)/
+      }
     }
   ],
   ab2b810: [
@@ -83,8 +84,29 @@ export const contradictions: Readonly<Record<string, readonly Contradiction[]>> 
       change: 'Three forms of a key have their own meaning on the command line.',
       advice: /"hex:41"/
     },
-    { change: 'An entry of a version vector has a stamp.', advice: /\{ counter, stamp \}/ },
-    { change: 'The simulator is asynchronous in a browser.', advice: /await simulateCluster/ }
+    {
+      change: 'An entry of a version vector has a stamp.',
+      advice: /\{ counter, stamp \}/,
+      excuses: { check: 'signatures', finding: /^VersionVector:/ }
+    },
+    {
+      change: 'The simulator is asynchronous in a browser.',
+      advice: /await simulateCluster/,
+      excuses: {
+        check: 'signatures',
+        finding:
+          /^(Cluster|Simulat\w+|VirtualTime|(Get|Put)Answer|PutInput|agreedRecord|divergences|faultKinds|shrink|simulate)\b/
+      }
+    },
+    {
+      change: 'The ports, `merge`, `json` and the listeners of a peer have other types.',
+      advice: /Types of the preview/,
+      excuses: {
+        check: 'signatures',
+        finding:
+          /^(Network(Handlers)?\b|Storage\.open: given to map|CollectionOptions\.merge: called by a test|json: called|Peer\.addEventListener: called with options)/
+      }
+    }
   ]
 }
 

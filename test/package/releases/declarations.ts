@@ -1,8 +1,8 @@
 /** Reads the type declarations of built packages with the compiler. */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import ts from 'typescript'
-import { brokenSignatures } from './signatures.ts'
+import { resolved } from './type-flows.ts'
 
 /** Lists of names under headings. */
 export type Names = Readonly<Record<string, readonly string[]>>
@@ -15,6 +15,13 @@ interface Entry {
   readonly specifier: string
   readonly platform: Platform
   readonly file: string
+}
+
+/** A declaration, and where a program can import it. */
+export interface Export {
+  readonly file: string
+  readonly name: string
+  readonly symbol: ts.Symbol
 }
 
 export const sortedNames = (names: readonly string[]): readonly string[] =>
@@ -52,8 +59,9 @@ export function entriesOf(folder: string): readonly Entry[] {
 
 /** One compilation for all the packages, so that they share the types of the language. */
 export class Declarations {
+  readonly checker: ts.TypeChecker
   readonly #program: ts.Program
-  readonly #checker: ts.TypeChecker
+  readonly #exports = new Map<string, ReadonlyMap<string, ts.Symbol>>()
 
   constructor(folders: readonly string[]) {
     const files = folders.flatMap(folder => entriesOf(folder).map(({ file }) => file))
@@ -65,7 +73,7 @@ export class Declarations {
       types: []
     }
     this.#program = ts.createProgram(files, options)
-    this.#checker = this.#program.getTypeChecker()
+    this.checker = this.#program.getTypeChecker()
   }
 
   /**
@@ -75,7 +83,7 @@ export class Declarations {
   names(folder: string): Names {
     const found: Record<string, readonly string[]> = {}
     for (const entry of entriesOf(folder)) {
-      const exports = this.#exportsOf(entry)
+      const exports = this.#exportsOf(entry.file)
       found[`declared exports of ${entry.specifier} (${entry.platform})`] = sortedNames([
         ...exports.keys()
       ])
@@ -88,42 +96,65 @@ export class Declarations {
     return found
   }
 
-  /**
-   * The changes from one package to the other that stop a program from compiling. An export that is
-   * gone is left to {@link names}.
-   */
-  brokenSignatures(oldFolder: string, folder: string): readonly string[] {
+  /** Each export of an entry of the old package, with its namesake in the same entry of the new. */
+  sharedExports(oldFolder: string, folder: string): readonly (readonly [Export, Export])[] {
     const entries = entriesOf(folder)
-    const pairs = entriesOf(oldFolder).flatMap(oldEntry => {
+    return entriesOf(oldFolder).flatMap(old => {
       const entry = entries.find(
-        ({ specifier, platform }) =>
-          specifier === oldEntry.specifier && platform === oldEntry.platform
+        ({ specifier, platform }) => specifier === old.specifier && platform === old.platform
       )
-      const exports = entry && this.#exportsOf(entry)
-      return [...this.#exportsOf(oldEntry)].flatMap(([name, old]) => {
-        const now = exports?.get(name)
-        return now === undefined ? [] : [{ old, now }]
-      })
+      if (entry === undefined) return []
+      return [...this.#exportsOf(old.file).keys()].flatMap(name =>
+        this.#pairOf(name, old.file, entry.file)
+      )
     })
-    return brokenSignatures(this.#checker, pairs)
   }
 
-  #exportsOf({ file }: Entry): ReadonlyMap<string, ts.Symbol> {
+  /** The same for a declaration that no entry exports. It may have moved to another file. */
+  sharedInside(
+    { name, declarations }: ts.Symbol,
+    oldFolder: string,
+    folder: string
+  ): readonly (readonly [Export, Export])[] {
+    const oldFile = declarations?.[0]?.getSourceFile().fileName ?? ''
+    const files = this.#program
+      .getSourceFiles()
+      .map(({ fileName }) => fileName)
+      .filter(file => file.startsWith(join(folder, 'dist')) && this.#exportsOf(file).has(name))
+    const samePlace = join(folder, relative(oldFolder, oldFile))
+    const file = files.includes(samePlace) ? samePlace : files[0]
+    return file === undefined ? [] : this.#pairOf(name, oldFile, file)
+  }
+
+  #pairOf(name: string, oldFile: string, file: string): readonly (readonly [Export, Export])[] {
+    const [old, now] = [this.#exportsOf(oldFile).get(name), this.#exportsOf(file).get(name)]
+    if (old === undefined || now === undefined) return []
+    return [
+      [
+        { file: oldFile, name, symbol: old },
+        { file, name, symbol: now }
+      ]
+    ]
+  }
+
+  #exportsOf(file: string): ReadonlyMap<string, ts.Symbol> {
+    const known = this.#exports.get(file)
+    if (known !== undefined) return known
     const source = this.#program.getSourceFile(file)
-    const module = source && this.#checker.getSymbolAtLocation(source)
+    const module = source && this.checker.getSymbolAtLocation(source)
     if (module === undefined) throw new Error(`${file} is missing or exports nothing`)
-    const resolved = (symbol: ts.Symbol): ts.Symbol =>
-      symbol.flags & ts.SymbolFlags.Alias ? this.#checker.getAliasedSymbol(symbol) : symbol
-    return new Map(
-      this.#checker.getExportsOfModule(module).map(symbol => [symbol.name, resolved(symbol)])
+    const exports = new Map(
+      this.checker.getExportsOfModule(module).map(each => [each.name, resolved(this.checker, each)])
     )
+    this.#exports.set(file, exports)
+    return exports
   }
 
   #membersOf(symbol: ts.Symbol): readonly string[] {
     if (symbol.flags & ts.SymbolFlags.ValueModule)
-      return this.#checker.getExportsOfModule(symbol).map(({ name }) => name)
+      return this.checker.getExportsOfModule(symbol).map(({ name }) => name)
     if (!(symbol.flags & ts.SymbolFlags.Type)) return []
-    const type = this.#checker.getDeclaredTypeOfSymbol(symbol)
+    const type = this.checker.getDeclaredTypeOfSymbol(symbol)
     if (type.isUnion())
       return type.types.flatMap(part => (part.isStringLiteral() ? [part.value] : []))
     // The members of a text, an array or bytes are those of the language.

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { projectFolder, readText } from '../../setup/project.ts'
-import { compatibleReleases, releases, type Release } from '../../setup/releases/fixtures.ts'
+import { releases, type Release } from '../../setup/releases/fixtures.ts'
 import { long } from '../../setup/sample.ts'
 import { contradictions, unexcused } from './contradictions.ts'
 import { Declarations } from './declarations.ts'
@@ -21,13 +21,14 @@ import {
   workspaceIn,
   type Files
 } from './programs.ts'
+import { brokenSignatures } from './signatures.ts'
 import { commandNames, missingNames, outputNames, runtimeNames, type Surface } from './surface.ts'
 
 let scratch: string
 let workspace: string
 let today: Files
 let surface: Surface
-let brokenSignatures: ReadonlyMap<string, readonly string[]>
+let broken: readonly (readonly string[])[]
 
 function projectWith(declarations: Files): string {
   const project = mkdtempSync(join(workspace, 'project-'))
@@ -39,16 +40,15 @@ beforeAll(async () => {
   scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
   workspace = workspaceIn(scratch)
   today = declarationsOf(projectFolder)
-  const earlier = new Map(
-    compatibleReleases.map(release => [
-      release.name,
-      installDeclarations(join(workspace, release.name), release.json('declarations.json.gz'))
-    ])
+  const earlier = releases.map(release =>
+    installDeclarations(join(workspace, release.name), release.json('declarations.json.gz'))
   )
   const present = installDeclarations(join(workspace, 'today'), today)
-  const declarations = new Declarations([...earlier.values(), present])
-  brokenSignatures = new Map(
-    [...earlier].map(([name, folder]) => [name, declarations.brokenSignatures(folder, present)])
+  const declarations = new Declarations([...earlier, present])
+  broken = brokenSignatures(
+    workspace,
+    declarations,
+    earlier.map(folder => [folder, present])
   )
   const types = declarations.names(present)
   surface = {
@@ -116,16 +116,12 @@ describe.each(releases)('release $name', release => {
       unexcused(release.name, 'compiling', compilerErrors(projectWith(today), programs))
     ).toEqual([])
   })
-})
 
-test.each(compatibleReleases)(
-  'no signature of $name has changed in a way that stops a program from compiling',
-  ({ name }) => {
-    expect(unexcused(name, 'signatures', brokenSignatures.get(name) ?? ['not compared'])).toEqual(
-      []
-    )
-  }
-)
+  test("each use of its declarations compiles against today's", () => {
+    const findings = broken[releases.indexOf(release)] ?? ['not compared']
+    expect(unexcused(release.name, 'signatures', findings)).toEqual([])
+  })
+})
 
 test('the page on upgrading explains every contradiction between the releases', () => {
   // Each paragraph, item and row is put on one line.
