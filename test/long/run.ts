@@ -86,6 +86,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'editors/run.ts',
     shows: "real editors keep another user's cursor as data, and the recipe for Tiptap works"
   },
+  'old-tests': {
+    script: 'old-tests/run.ts',
+    shows: "the last release's own tests of public calls pass against today's build"
+  },
   'old-folders': {
     script: 'operating/old-folders.ts',
     shows: 'the package, installed from git, serves the folders of every release to a page'

@@ -1,0 +1,127 @@
+/** The tests of each release that may fail against today's build. Every other one is mended. */
+
+export interface ListedFailure {
+  readonly file: string
+  /** As the run prints them. An empty title stands for a file that cannot be loaded or set up. */
+  readonly titles: readonly string[]
+  /**
+   * `corrected`: a test expects a wrong result, or one that a later release contradicts.
+   * `inside`: it fails at something that no program can see, such as a private module.
+   */
+  readonly kind: 'corrected' | 'inside'
+  readonly reason: string
+}
+
+export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
+  a7f23a8: [],
+  '30c5d83': [
+    {
+      file: 'test/simulated/scenarios/backups.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It imports the private `readBackup`.'
+    },
+    {
+      file: 'test/simulated/scenarios/hostile-client.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It imports the private `clientMintingId`.'
+    },
+    {
+      file: 'test/simulated/rules/order.test.ts',
+      titles: ['an action overtakes an awaited edit that a later edit replaces before it is sent'],
+      kind: 'corrected',
+      reason: 'An action now waits for the writes that were awaited before it.'
+    },
+    {
+      file: 'test/simulated/rules/rules.test.ts',
+      titles: [
+        'an action that is unknown, keeps failing, or is too old is refused, and the next one runs'
+      ],
+      kind: 'corrected',
+      reason: "No action is refused for its age or its device's clock any more."
+    },
+    {
+      file: 'test/simulated/rules/traps.test.ts',
+      titles: ['a late repetition does not bring back an entry that is marked as removed'],
+      kind: 'corrected',
+      reason:
+        'It needs a slow `apply` to be run again by another back end, which no longer happens.'
+    },
+    {
+      file: 'test/simulated/rules/traps.test.ts',
+      titles: ['a backlog leaves the inbox in a few writes, and only its refusal stays'],
+      kind: 'inside',
+      reason: 'It constructs the private class `Inbox`.'
+    },
+    {
+      file: 'test/simulated/scenarios/batches.test.ts',
+      titles: [
+        'a client > sends an order after the lines that it has awaited, and those side by side (reload: true)',
+        'a client > sends an order after the lines that it has awaited, and those side by side (reload: false)'
+      ],
+      kind: 'corrected',
+      reason: 'It expects a second round trip, which the writes no longer need.'
+    },
+    {
+      file: 'test/simulated/scenarios/outbox-invariants.test.ts',
+      titles: [
+        'a client that breaks an invariant of its outbox > stores no write of that commit, and delivers its earlier writes after a restart',
+        'a browser that owns nothing yet that breaks an invariant of its outbox > stores no write of that commit, and delivers its earlier writes after a restart',
+        'a browser that owns partitions that breaks an invariant of its outbox > stores no write of that commit, and delivers its earlier writes after a restart',
+        'a client that breaks an invariant of its outbox > does not send the write',
+        'a browser that owns nothing yet that breaks an invariant of its outbox > does not send the write',
+        'a browser that owns partitions that breaks an invariant of its outbox > does not send the write',
+        "a client that breaks an invariant of its outbox > does not pass the owners' acknowledgement on, and the write counts once",
+        "a browser that owns nothing yet that breaks an invariant of its outbox > does not pass the owners' acknowledgement on, and the write counts once",
+        "a browser that owns partitions that breaks an invariant of its outbox > does not pass the owners' acknowledgement on, and the write counts once"
+      ],
+      kind: 'inside',
+      reason: 'It spies on private methods of the outbox.'
+    },
+    {
+      file: 'test/simulated/scenarios/quotas.test.ts',
+      titles: [
+        'a server holds a client to its bytes and watches whatever the client sends, also over a new connection',
+        'a full list refuses new items, and takes changes and deletes; a device keeps what was refused'
+      ],
+      kind: 'inside',
+      reason: 'It builds a wire message, which has two more fields now.'
+    },
+    {
+      file: 'test/nodejs/files/files.test.ts',
+      titles: [
+        'a file that is added offline survives a restart, is sent once, and is shown when it arrives'
+      ],
+      kind: 'corrected',
+      reason: 'It counts one request for a large file, which now goes in parts that can be resumed.'
+    },
+    {
+      file: 'test/nodejs/store/bad-peers.test.ts',
+      titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
+      kind: 'inside',
+      reason: 'It expects the wire versions of 0.3.0 in a message.'
+    },
+    {
+      file: 'test/nodejs/store/shared-tabs.test.ts',
+      titles: [
+        'a put that waits for the owners is not lost when its following tab goes away',
+        'a delete that waits for the owners is not lost when its following tab goes away'
+      ],
+      kind: 'inside',
+      reason: 'It spies on a private method of the outbox.'
+    },
+    {
+      file: 'test/e2e/tutorial.test.ts',
+      titles: ['signing out does not ask about a refused action, and leaves no task and no login'],
+      kind: 'corrected',
+      reason: 'Since 0.4.0 `forget` stops for a refused action, as Upgrading says.'
+    },
+    {
+      file: 'test/e2e/tutorial.test.ts',
+      titles: ['a port that is taken ends the start, with what to do'],
+      kind: 'inside',
+      reason: 'The test before it leaves a server running on the same folder.'
+    }
+  ]
+}

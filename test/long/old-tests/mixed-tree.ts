@@ -1,0 +1,27 @@
+/** A checkout of a release, in which a later product stands in place of the release's own. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { projectFolder } from '../../setup/project.ts'
+
+/** It is a clone, because some tests read still earlier releases from the history. */
+export function checkOut(commit: string, tree: string): void {
+  execFileSync('git', ['clone', '--quiet', '--shared', '--no-checkout', projectFolder, tree])
+  execFileSync('git', ['checkout', '--quiet', '--detach', commit], { cwd: tree })
+}
+
+/**
+ * Tests import the sources, and start programs from `dist/`, so both are replaced. They are copied,
+ * so that work in `build` may go on meanwhile.
+ */
+export function putProductInto(tree: string, build: string): void {
+  for (const part of ['src', 'dist', 'package.json']) {
+    rmSync(join(tree, part), { recursive: true, force: true })
+    cpSync(join(build, part), join(tree, part), { recursive: true })
+  }
+  // Each package is linked by itself, so that the caches beside them are the tree's own.
+  mkdirSync(join(tree, 'node_modules'))
+  for (const name of readdirSync(join(build, 'node_modules')))
+    if (name === '.bin' || !name.startsWith('.'))
+      symlinkSync(join(build, 'node_modules', name), join(tree, 'node_modules', name), 'junction')
+}
