@@ -6,6 +6,7 @@
 import { openDB } from 'idb'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
+import { storagesOfTabs } from '../../src/adapters/indexeddb/storages-of-tabs.ts'
 import { TabMemory, type TabSession } from '../../src/adapters/indexeddb/tab-memory.ts'
 import { TabStorage, tabStorage } from '../../src/adapters/indexeddb/tab-storage.ts'
 import { storageConformance } from '../../src/conformance/storage.ts'
@@ -13,6 +14,7 @@ import { collect, put, readOne } from '../../src/conformance/storage-tools.ts'
 import type { StoreError } from '../../src/core/errors.ts'
 import { browserTabsMax } from '../../src/core/limits.ts'
 import type { Storage } from '../../src/ports/storage.ts'
+import { eventually } from '../setup/until.ts'
 
 /**
  * A timeout long enough for a busy machine, for locks that will be released. `impatient` is for
@@ -374,4 +376,22 @@ describe('a database that cannot be a storage', () => {
   test('because its name is empty, is refused at once', () => {
     expect(() => tabStorage('')).toThrow(expect.objectContaining({ code: 'ERR_OPTIONS' }))
   })
+})
+
+test("a tab that is frozen while it sends a closed tab's writes leaves them to another", async () => {
+  const closed = indexedDbStorage(name)
+  await closed.open()
+  await closed.write([put('milk', 'unsent')])
+  await closed.close()
+  const [borrowed] = (await storagesOfTabs(name)) as [Storage]
+  await eventually(() => borrowed.open())
+  document.dispatchEvent(new Event('freeze'))
+
+  const other = indexedDbStorage(name, { lockWaitMs: patience })
+  await other.open()
+  await expect(borrowed.write([put('milk', 'late')])).rejects.toMatchObject({
+    code: 'ERR_STORE_LOCKED'
+  })
+  expect(await readOne(other, 'milk')).toBe('unsent')
+  await Promise.all([borrowed.close(), other.close()])
 })

@@ -107,7 +107,22 @@ export function leasedStorage(
   return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, holder)
 }
 
+/**
+ * The storage of a closed tab, whose writes this tab sends. If this tab is frozen meanwhile, it
+ * lets go for good, so that another tab can send them, or delete them at a sign-out.
+ */
+export function borrowedStorage(name: string, { bytesMax }: IndexedDbStorageOptions): Storage {
+  const storage = new IndexedDbStorage(
+    `dynamesh:${name}`,
+    bytesMax ?? browserStorageBytesMaxDefault,
+    0
+  )
+  storage.isBorrowed = true
+  return storage
+}
+
 class IndexedDbStorage implements Storage {
+  isBorrowed = false
   readonly #holder: Holder | undefined
   readonly #location: string
   readonly #limit: ByteLimit
@@ -125,6 +140,7 @@ class IndexedDbStorage implements Storage {
   /** For each read under way, the rows that each commit since its start has changed. */
   readonly #overtaken = new Set<ReadonlyMap<string, unknown>[]>()
   #releaseLock: (() => void) | undefined
+  #hasLetGo = false
   #database: IndexedDbDatabase | undefined
   #connecting: Promise<IndexedDbDatabase> | undefined
   /**
@@ -151,8 +167,7 @@ class IndexedDbStorage implements Storage {
   async open(logger?: Logger): Promise<void> {
     await this.#lifecycle.open(async () => {
       assertIndexedDb(this.#location)
-      if (this.#holder === undefined)
-        this.#releaseLock = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
+      if (this.#holder === undefined) await this.#lock()
       try {
         this.#epoch = undefined
         this.#eviction = undefined
@@ -371,8 +386,23 @@ class IndexedDbStorage implements Storage {
     }
   }
 
+  async #lock(): Promise<void> {
+    const release = await holdWebLock(this.#location, this.#location, this.#lockWaitMs)
+    const letGo = (): void => {
+      this.#hasLetGo = true
+      this.#disconnect()
+      this.#releaseLock?.()
+    }
+    // The event is fired at the document, and does not bubble.
+    if (this.isBorrowed) addEventListener('freeze', letGo, true)
+    this.#releaseLock = () => {
+      if (this.isBorrowed) removeEventListener('freeze', letGo, true)
+      release()
+    }
+  }
+
   async #connected(logger?: Logger): Promise<IndexedDbDatabase> {
-    if (this.#holder?.lease.aborted === true)
+    if (this.#hasLetGo || this.#holder?.lease.aborted === true)
       throw lockedError(this.#location, 'another tab has taken it over')
     if (this.#eviction !== undefined) throw this.#eviction
     if (this.#database !== undefined) return this.#database

@@ -4,13 +4,17 @@
  */
 import { browserTabsMax } from '../../core/limits.ts'
 import type { Storage } from '../../ports/storage.ts'
-import { indexedDbStorage, type IndexedDbStorageOptions } from './indexeddb-storage.ts'
+import {
+  borrowedStorage,
+  indexedDbStorage,
+  type IndexedDbStorageOptions
+} from './indexeddb-storage.ts'
 import { numbered } from './tab-storage.ts'
 
 /**
  * The storages of all tabs that ever had one of this name, from the tab with the number `first` on.
  * Those of tabs that are open are refused with `ERR_STORE_LOCKED`, at once unless `lockWaitMs` is
- * given.
+ * given. Only a sign-out waits, and it must not lose its storages halfway.
  */
 export async function storagesOfTabs(
   name: string,
@@ -19,7 +23,8 @@ export async function storagesOfTabs(
 ): Promise<readonly Storage[]> {
   const databases = new Set((await indexedDB.databases()).map(database => database.name))
   const numbers = Array.from({ length: browserTabsMax - first + 1 }, (_, index) => first + index)
+  const storageOf = (options.lockWaitMs ?? 0) === 0 ? borrowedStorage : indexedDbStorage
   return numbers
-    .map(number => indexedDbStorage(numbered(name, number), { lockWaitMs: 0, ...options }))
+    .map(number => storageOf(numbered(name, number), options))
     .filter(storage => databases.has(storage.status().location))
 }
