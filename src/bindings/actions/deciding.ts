@@ -9,7 +9,7 @@ import { factsOf, inTime, unknown, type Attempt } from './attempt.ts'
 import { BegunCalls } from './begun-calls.ts'
 import { checkClaim, rightToRelease } from './claims.ts'
 import { CrashNotes, roundsWithoutNotes, unended } from './crash-notes.ts'
-import { Refusal, type ActionDefinition, type Deciding } from './definition.ts'
+import { isRefusal, type ActionDefinition, type Deciding } from './definition.ts'
 import {
   anyJson,
   bytesOf,
@@ -139,7 +139,7 @@ async function askApp(attempt: Attempt, definition: ActionDefinition): Promise<D
       })
   }
   const plan = await definition.decide(checked.value, deciding)
-  if (plan instanceof Refusal) return refused('rule', plan.reason)
+  if (isRefusal(plan)) return refused('rule', plan.reason)
   await calls.ended()
   const accepted: Accepted = {
     ...nameOf(attempt),

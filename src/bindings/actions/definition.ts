@@ -4,17 +4,25 @@ import { StoreError } from '../../core/errors.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { kindOf } from '../../support/text.ts'
 
+/** Next.js loads the package several times, so an app's rules may refuse with another copy. */
+const refusalMark = /* @__PURE__ */ Symbol.for('dynamesh.refusal')
+
 /** What `refuse` returns. */
 export class Refusal {
   readonly #reason: string
 
   constructor(reason: string) {
     this.#reason = reason
+    Object.defineProperty(this, refusalMark, { value: true })
   }
 
   get reason(): string {
     return this.#reason
   }
+}
+
+export function isRefusal(result: unknown): result is Refusal {
+  return refusalMark in Object(result)
 }
 
 /** What `decide` gets beside the input. */
