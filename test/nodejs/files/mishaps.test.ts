@@ -146,6 +146,20 @@ test("a fault of the server's disk is reported there, and the file arrives by it
   expect([errors.length, stored().length]).toEqual([1, 1])
 })
 
+test('a body parser before the handler is named, and the file arrives once it is gone', async () => {
+  const errors: unknown[] = []
+  const { state, open, stored } = await serve({ onError: error => void errors.push(error) })
+  state.before = (request, _response, next) => {
+    if (request.method === 'PUT' && errors.length === 0) request.resume().once('end', next)
+    else next()
+  }
+  const ada = await open('ada')
+  await ada.add('board:1', blobOf(10))
+  await sent(ada)
+  expect(errors).toMatchObject([{ message: expect.stringContaining('body parser') as unknown }])
+  expect(stored()).toHaveLength(1)
+})
+
 test('a signed URL that S3 refuses is told with the reason, and a new one is asked for', async () => {
   const bucket = await serve()
   bucket.state.before = (request, response) =>

@@ -4,6 +4,7 @@
  */
 import { Counts } from '../../../core/containers/counts.ts'
 import { StoreError } from '../../../core/errors.ts'
+import { readBefore } from '../../http/body.ts'
 import { Refusal } from '../../http/failures.ts'
 import { mediaTypeOf } from '../answers.ts'
 import { missingError, userOf } from '../reference.ts'
@@ -208,21 +209,31 @@ function offsetIn(request: Request): number {
   return Number(offset)
 }
 
-/** The body. It ends early if the client breaks off or falls silent, which the storage notices. */
+/**
+ * The body. It ends early if the client breaks off or falls silent, which the storage notices. Any
+ * other error is the app's to mend, such as a body parser or a framework's limit on bodies.
+ */
 async function* partsOf(
-  { body }: Request,
+  { body, bodyUsed, signal }: Request,
   silenceMs: number,
   overtaken: AbortSignal
 ): AsyncGenerator<Uint8Array> {
+  if (bodyUsed) throw readBefore()
   if (body === null) return
+  const unlessBrokenOff = (error: unknown): undefined => {
+    if (signal.aborted || Reflect.get(Object(error), 'code') === 'ECONNRESET') return undefined
+    throw error
+  }
   const reader = body.getReader()
   const giveUp = (): void => void reader.cancel().catch(() => {})
   overtaken.addEventListener('abort', giveUp)
   try {
     while (!overtaken.aborted) {
       const timer = setTimeout(giveUp, silenceMs)
-      const part = await reader.read().catch(() => undefined)
-      clearTimeout(timer)
+      const part = await reader
+        .read()
+        .catch(unlessBrokenOff)
+        .finally(() => clearTimeout(timer))
       if (part?.value === undefined) return
       yield part.value
     }
