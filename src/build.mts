@@ -56,6 +56,8 @@ async function buildPage(): Promise<void> {
 
 function importCopiesIn(file: string): void {
   let code = readFileSync(file, 'utf8')
+  // A page's code may be bundled for a server too, so `imports` of `package.json` picks its WebRTC.
+  if (file.endsWith('.browser.js')) code = code.replace("'@libp2p/webrtc'", "'#webrtc'")
   for (const library of Object.keys(carried)) {
     const imports = new RegExp(`(?<=(from|import\\((/\\*.*\\*/)?) ?)'${library}'`, 'g')
     code = code.replaceAll(imports, `'dynamesh/carried/${basename(library)}'`)

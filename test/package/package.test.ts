@@ -193,7 +193,7 @@ describe('imports', () => {
     expect(typesOf('dynamesh', options)).toBe(types)
   })
 
-  test.each(['core', 'level', 'simulation', 'conformance'])(
+  test.each(['core', 'level', 'simulation', 'conformance', 'server'])(
     'dynamesh/%s can be imported, with types',
     name => {
       const script = `const all = await import('dynamesh/${name}'); console.log(Object.keys(all).length)`
@@ -209,6 +209,21 @@ describe('imports', () => {
       expect(typesOf(`dynamesh/${name}`, bundler)).toBe(`entry/${name}.d.ts`)
     }
   )
+
+  test("a page's code that is bundled for Node.js reaches no native module", () => {
+    const member = 'node_modules/dynamesh/dist/adapters/libp2p/member-transports.browser.js'
+    const read = (path: string): string => readFileSync(join(project.folder, path), 'utf8')
+    const script = `
+      import { createRequire } from 'node:module'
+      const member = new URL('${member}', import.meta.url)
+      await import(member)
+      console.log(createRequire(member).resolve('#webrtc'))`
+    const { stdout } = run(project.folder, process.execPath, ['--input-type=module', '-e', script])
+    expect(read(member)).toContain("from '#webrtc'")
+    expect(readFileSync(stdout.trim(), 'utf8').match(/^import |import\(.*?\)/gm)).toEqual([
+      "import(/* webpackIgnore: true */ 'dynamesh/carried/webrtc')"
+    ])
+  })
 
   test('both entries export the same names', () => {
     const names = (...flags: string[]): readonly string[] => {
