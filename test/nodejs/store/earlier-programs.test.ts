@@ -33,7 +33,10 @@ test('deleteGroup can be given to map, and its result is void or what it has del
   await Promise.all(mapped)
   const remove = (group: string): Promise<void> => handle.deleteGroup(group)
   await remove('c')
-  const deleted = await handle.deleteGroup('d')
+  const wrapper: Pick<FilesHandler, 'deleteGroup'> = {
+    deleteGroup: (group, options) => handle.deleteGroup(group, options)
+  }
+  const deleted = await wrapper.deleteGroup('d', { subgroups: true })
   expect({ ...deleted }).toEqual({ files: 1, bytes: 1 })
   for (const group of groups) expect((await handle.list(group)).files).toEqual([])
   expectTypeOf<() => Promise<typeof deleted>>().toExtend<FilesHandler['deleteGroup']>()

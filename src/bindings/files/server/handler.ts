@@ -36,6 +36,9 @@ import {
 } from './stored-files.ts'
 import { Uploads } from './uploads.ts'
 
+/** `deleteGroup` resolved to `void` in 0.3.0, and still does where a program expects that. */
+type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
+
 /** Answers a request, and never rejects. Its calls are the app's own, and ask for no grant. */
 export interface FilesHandler<Extra = void> {
   (request: Request, extra: Extra): Promise<Response>
@@ -46,30 +49,27 @@ export interface FilesHandler<Extra = void> {
    */
   delete(file: { readonly path: string }): Promise<void>
   /**
-   * Deletes all files of a group. The result also fits where a program of 0.3.0 expects `void`.
+   * Deletes all files of a group, and resolves to `DeletedFiles`. Take away its grants first, or
+   * devices upload more.
+   *
+   * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
+   */
+  deleteGroup<Wanted = DeletedFiles>(
+    this: void,
+    group: string,
+    options?: GroupOptions
+  ): Promise<DeletedOrVoid<Wanted>>
+  /**
+   * The compiler takes the last signature for `groups.map(handle.deleteGroup)`, which passes an index.
+   * It has the type parameter of the first, so that a wrapper's parameters get their types.
    *
    * @hidden
    */
   deleteGroup<Wanted = DeletedFiles>(
     this: void,
-    group: string
-  ): Promise<Wanted extends void ? Wanted : DeletedFiles>
-  /**
-   * Deletes all files of a group. Take away its grants first, or devices upload more.
-   *
-   * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
-   */
-  deleteGroup(this: void, group: string, options?: GroupOptions): Promise<DeletedFiles>
-  /**
-   * The compiler takes the last signature for `groups.map(handle.deleteGroup)`, which passes an index.
-   *
-   * @hidden
-   */
-  deleteGroup<Result extends DeletedFiles & void>(
-    this: void,
     group: string,
     options?: GroupOptions | number
-  ): Promise<Result>
+  ): Promise<Wanted & DeletedFiles & void>
   /**
    * A page of the files of a group.
    *
