@@ -13,7 +13,45 @@ export interface ListedFailure {
 }
 
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
-  a7f23a8: [],
+  a7f23a8: [
+    {
+      file: 'test/nodejs/files/one-device.test.ts',
+      titles: ['an action stays held while the files are closed, and goes on when they open'],
+      kind: 'corrected',
+      reason: 'It expects `peer.sent()` to resolve while an action still needs its device.'
+    },
+    {
+      file: 'test/nodejs/files/one-device.test.ts',
+      titles: [
+        'the files that a restore has lost are sent again after the next upload or start',
+        'a file whose answer was lost does not hide the files that a restore has lost behind it',
+        'a sign-out sends again what a restore has lost, and then deletes the files too'
+      ],
+      kind: 'corrected',
+      reason: 'Its restore only removes a file from the folder, and such a file now stays away.'
+    },
+    {
+      file: 'test/nodejs/files/urls.test.ts',
+      titles: [
+        'with a folder > a URL answers HEAD, ranges and conditions, and 410 after a delete',
+        'with a small S3 > a URL answers HEAD, ranges and conditions, and 410 after a delete'
+      ],
+      kind: 'corrected',
+      reason: 'It expects `no-cache`, which left a private file in the browser after a sign-out.'
+    },
+    {
+      file: 'test/simulated/rules/once.test.ts',
+      titles: ['a step whose result cannot be stored is reported, and not run again'],
+      kind: 'corrected',
+      reason: 'Its `BigInt` became `undefined` and was reported. A step now gives its true result.'
+    },
+    {
+      file: 'test/simulated/rules/traps.test.ts',
+      titles: ['a backlog leaves the inbox in a few writes, and only its refusal stays'],
+      kind: 'inside',
+      reason: 'It constructs the private class `Inbox`.'
+    }
+  ],
   '30c5d83': [
     {
       file: 'test/simulated/scenarios/backups.test.ts',
