@@ -43,23 +43,23 @@ describe.each([
   { kind: 'plain', of: card },
   { kind: 'encrypted', of: encrypted(card, keys) }
 ])('while Ben is offline, ticks a $kind "3 milk" off and adds one,', ({ of }) => {
-  const todo = (peer: Peer) => peer.collection('cards', { of }).in('todo')
+  const today = (peer: Peer) => peer.collection('cards', { of }).in('today')
   const later = (peer: Peer) => peer.collection('cards', { of }).in('later')
-  const move = (from: typeof todo, to: typeof todo, amount: number) => (peer: Peer) =>
+  const move = (from: typeof today, to: typeof today, amount: number) => (peer: Peer) =>
     peer.batch(batch => {
       batch.put(to(peer), 'milk', { ...milk, amount })
       batch.delete(from(peer), 'milk')
     })
   async function story() {
     const users = await devices(
-      peer => todo(peer).put('milk', milk),
-      peer => todo(peer).entries()
+      peer => today(peer).put('milk', milk),
+      peer => today(peer).entries()
     )
     await cutOff(users.cluster, users.at(2))
     await users.act(2, peer =>
-      todo(peer).update('milk', old => old && { ...old, done: true, amount: old.amount + 1 })
+      today(peer).update('milk', old => old && { ...old, done: true, amount: old.amount + 1 })
     )
-    const amount = async () => (await users.end(peer => todo(peer).get('milk'))).value?.amount
+    const amount = async () => (await users.end(peer => today(peer).get('milk'))).value?.amount
     return { ...users, amount }
   }
 
@@ -67,45 +67,45 @@ describe.each([
     [
       'a delete and a put',
       async peer => {
-        await todo(peer).delete('milk')
-        await todo(peer).put('milk', milk)
+        await today(peer).delete('milk')
+        await today(peer).put('milk', milk)
       }
     ],
     [
       'a delete and a put that nobody awaits',
-      peer => Promise.all([todo(peer).delete('milk'), todo(peer).put('milk', milk)])
+      peer => Promise.all([today(peer).delete('milk'), today(peer).put('milk', milk)])
     ],
     [
       'a delete and a put on the screen',
       async peer => {
         await new Promise(resolve =>
-          todo(peer)
+          today(peer)
             .live()
             .subscribe(({ from }) => from === 'owners' && resolve(from))
         )
-        await Promise.all([todo(peer).delete('milk'), todo(peer).put('milk', milk)])
+        await Promise.all([today(peer).delete('milk'), today(peer).put('milk', milk)])
       }
     ],
     [
       'a delete and an update',
       async peer => {
-        await todo(peer).delete('milk')
-        await todo(peer).update('milk', now => now ?? milk)
+        await today(peer).delete('milk')
+        await today(peer).update('milk', now => now ?? milk)
       }
     ],
     [
       'a clear and a batch',
       async peer => {
-        await todo(peer).clear()
-        await peer.batch(batch => batch.put(todo(peer), 'milk', milk))
+        await today(peer).clear()
+        await peer.batch(batch => batch.put(today(peer), 'milk', milk))
       }
     ],
     [
       'a move away and back by single calls',
       async peer => {
         await later(peer).put('milk', milk)
-        await todo(peer).delete('milk')
-        await todo(peer).put('milk', milk)
+        await today(peer).delete('milk')
+        await today(peer).put('milk', milk)
         await later(peer).delete('milk')
       }
     ]
@@ -117,16 +117,16 @@ describe.each([
 
   test('a move away, two less, and a move back by another device leave 2', async () => {
     const { act, amount } = await story()
-    await act(0, move(todo, later, 3))
+    await act(0, move(today, later, 3))
     await act(0, peer => later(peer).update('milk', old => old && { ...old, amount: 1 }))
-    await act(1, move(later, todo, 1))
+    await act(1, move(later, today, 1))
     expect(await amount()).toBe(2)
   })
 
   test('a delete and a put of 5 leave 6', async () => {
     const { act, amount } = await story()
-    await act(0, peer => todo(peer).delete('milk'))
-    await act(0, peer => todo(peer).put('milk', { ...milk, amount: 5 }))
+    await act(0, peer => today(peer).delete('milk'))
+    await act(0, peer => today(peer).put('milk', { ...milk, amount: 5 }))
     expect(await amount()).toBe(6)
   })
 })
