@@ -71,6 +71,8 @@ export class SimulatedStorage implements Storage {
   failuresLeft = 0
   /** While true, writes that grow the storage are refused. */
   isFull = false
+  /** A limit on bytes, which may refuse a batch. */
+  limit: ((batch: readonly StorageOperation[]) => StoreError | undefined) | undefined
   /** Delivers a result; a paused peer gets it later. */
   deliver: (answer: () => void) => void = answer => answer()
   /** Called when an operation is asked for, before it is decided whether it fails. */
@@ -253,7 +255,8 @@ export class SimulatedStorage implements Storage {
 
   #refusal(batch: readonly StorageOperation[]): StoreError | undefined {
     if (this.#fails()) return failed()
-    if (!this.isFull || batch.every(operation => operation.type === 'delete')) return undefined
+    if (!this.isFull || batch.every(operation => operation.type === 'delete'))
+      return this.limit?.(batch)
     return new StoreError('ERR_QUOTA', 'The simulated disk is full.')
   }
 

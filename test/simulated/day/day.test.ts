@@ -12,13 +12,6 @@ test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
   }
 )
 
-test.each([
-  ['a tab that opens during a sign-out does not break it off', 4892],
-  ['a copy whose source never comes is listed', 4970]
-])('%s: seed %i', async (_story, seed) => {
-  expect((await runDay(seed)).problems).toEqual([])
-})
-
 test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(0), await runDay(0)]
   expect(first.trace.length).toBeGreaterThan(100)

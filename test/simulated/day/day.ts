@@ -55,9 +55,8 @@ async function play(world: World): Promise<void> {
   // A day has half of the kinds of faults, so that some days have many of the same kind.
   const kinds = (Object.keys(faults) as FaultName[]).filter(() => scene.oneIn(2))
   kinds.push('offline')
-  let isOver = false
   const later = (act: () => void): void =>
-    scene.after(500 + scene.random.below(10_000), () => isOver || act())
+    scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
   for (let step = 0; step < steps; step++) {
     for (const device of devices) comeBack(device)
     const [device, kind] = [scene.pick(devices), scene.pick(kinds)]
@@ -65,7 +64,7 @@ async function play(world: World): Promise<void> {
     if (!scene.oneIn(3) && faults[kind](world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
   }
-  isOver = true
+  scene.isEnding = true
   await endDay(world)
 }
 
@@ -74,7 +73,7 @@ function comeBack(device: Device): void {
   const { scene } = device.world
   if (device.signingOut?.isOver === true) [device.signingOut, device.isLeaving] = [undefined, false]
   if (device.user !== undefined || device.link !== 'up' || device.signingOut !== undefined) return
-  if (!scene.oneIn(3)) return
+  if (device.absence !== undefined || !scene.oneIn(3)) return
   const user = scene.oneIn(4) ? scene.pick(users) : device.owner
   scene.count(`login: of ${user === device.owner ? 'the owner' : 'a guest'}`)
   device.logIn(user)
@@ -82,7 +81,7 @@ function comeBack(device: Device): void {
 
 function work(device: Device): void {
   const { scene } = device.world
-  const screen = scene.pick(device.tabs)?.screen
+  const screen = scene.pick(device.runningPages)?.screen
   const errand = scene.pick(errands)
   screen?.page.input(() => scene.watch(runErrand(screen, errand)))
 }

@@ -9,10 +9,12 @@ import { SimulatedOrigin } from '../../../src/simulation/browser/simulated-origi
 import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
 import { idOf } from '../scenarios/authority.ts'
+import type { Absence } from './absence.ts'
 import type { FileRows } from './file-device.ts'
 import type { Account, Ledger } from './ledger.ts'
 import { Page } from './page.ts'
 import type { Scene } from './scene.ts'
+import type { Screen } from './screen.ts'
 import type { Servers } from './servers.ts'
 import type { Site } from './site.ts'
 
@@ -47,6 +49,8 @@ export class Device {
   signingOut: Page | undefined
   /** True from the user's "Sign out anyway" on, when she does nothing else. */
   isLeaving = false
+  /** Set while the device is put away, and opens no page. */
+  absence: Absence | undefined
   #link: Link = 'up'
   #logins = 0
   /** The peers by the name of their storage. */
@@ -74,6 +78,11 @@ export class Device {
 
   get pages(): readonly Page[] {
     return this.tabs.filter(page => page !== undefined)
+  }
+
+  /** The pages that are not frozen. */
+  get runningPages(): readonly Page[] {
+    return this.pages.filter(page => !page.isFrozen)
   }
 
   accountOf(user: string): Account {
@@ -110,12 +119,22 @@ export class Device {
     this.world.scene.note(this.name, `${user} logs in`)
     this.cookie = `login=${this.name}${++this.#logins}`
     this.world.site.logins.set(this.cookie, user)
-    const closed = [...this.tabs.keys()].filter(tab => this.tabs[tab]?.screen === undefined)
-    for (const tab of closed.length > 0 ? closed : [0]) this.load(tab)
+    const usable = [...this.tabs.keys()].filter(tab => this.tabs[tab]?.isFrozen !== true)
+    const closed = usable.filter(tab => this.tabs[tab]?.screen === undefined)
+    for (const tab of closed.length > 0 ? closed : usable.slice(0, 1)) this.load(tab)
+  }
+
+  /** The user logs in, unless she has. Returns a screen of hers, once a page that runs has one. */
+  screenOf(user: string): Screen | undefined {
+    for (const page of this.runningPages)
+      if ((page.screen?.session.user ?? user) !== user) page.close('close')
+    if (this.user !== user || this.runningPages.length === 0) this.logIn(user)
+    return this.runningPages.find(({ screen }) => screen !== undefined)?.screen
   }
 
   /** Loads the app in a tab, in place of the page that it has. */
   load(tab: number, how: 'close' | 'crash' = 'close'): void {
+    if (this.absence !== undefined) return
     this.tabs[tab]?.close(how)
     this.tabs[tab] = new Page(this, tab)
   }

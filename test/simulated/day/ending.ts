@@ -3,9 +3,11 @@ import { Doc } from 'yjs'
 import type { SessionProblem } from '../../../src/bindings/session/types.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Peer } from '../../../src/entry/public.ts'
+import { leftUndone, takeOutAgain } from './absence.ts'
 import type { Device, World } from './device.ts'
+import { deleteDrafts } from './full-servers.ts'
 import { tokensIn, type Work } from './ledger.ts'
-import { documentKey, entriesOf, lists } from './model.ts'
+import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
 import { runErrand } from './work.ts'
 
 /** Longer than any timeout and any wait between two attempts. */
@@ -19,12 +21,21 @@ export async function endDay(world: World): Promise<void> {
   site.withheld.clear()
   const isQuiet = ({ signingOut }: Device): boolean => signingOut?.isOver !== false
   await scene.pass(restsWithinMs, () => !servers.isChanging && devices.every(isQuiet))
+  if (servers.isFull) await deleteDrafts(world, restsWithinMs)
+  servers.fill('nothing')
+  await scene.pass(restsWithinMs, () => devices.every(device => leftUndone(device) === undefined))
+  for (const device of devices) takeOutAgain(device)
   // Work must arrive without a reload. Only a restore may be noticed as late as the next start.
-  await comeToRest(
-    world,
-    device => device.user ?? device.owner,
-    work => work.arrivedAtMs === undefined
-  )
+  const restWithoutReload = (): Promise<void> =>
+    comeToRest(
+      world,
+      device => device.user ?? device.owner,
+      work => work.arrivedAtMs === undefined
+    )
+  await restWithoutReload()
+  const frozen = devices.flatMap(({ pages }) => pages.filter(({ isFrozen }) => isFrozen))
+  for (const page of frozen) page.resume()
+  if (frozen.length > 0) await restWithoutReload()
   for (let turn = 0; devices.some(({ accounts }) => accounts.size > turn); turn++) {
     const userOf = (device: Device): string => [...device.accounts.keys()][turn] ?? device.owner
     for (const device of devices) {
@@ -54,7 +65,7 @@ async function comeToRest(
   const { scene, ledger, devices } = world
   const users = new Map(devices.map(device => [device, userOf(device)]))
   const unrest = ([device, user]: readonly [Device, string]): string | undefined => {
-    const screens = device.pages.flatMap(({ screen }) =>
+    const screens = device.runningPages.flatMap(({ screen }) =>
       screen?.session.user === user ? screen : []
     )
     if (device.user !== user || screens.length === 0)
@@ -73,18 +84,16 @@ async function comeToRest(
       .heldBy(device.accountOf(user))
       .some(work => isMissing(work) && work.listedUntilMs !== Infinity)
   for (let waitedMs = 0; waitedMs < restsWithinMs; waitedMs += 1000) {
-    for (const [device, user] of users) {
-      for (const page of device.pages)
-        if ((page.screen?.session.user ?? user) !== user) page.close('close')
-      if (device.user !== user || device.pages.length === 0) device.logIn(user)
-    }
+    for (const [device, user] of users) device.screenOf(user)
     renewUnlisted(world)
     await scene.pass(1000)
     if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
   }
   for (const each of users) {
-    const why = unrest(each)
-    if (why !== undefined) scene.found('STUCK', why)
+    const [why, frozen] = [unrest(each), each[0].pages.find(({ isFrozen }) => isFrozen)]
+    if (why === undefined) continue
+    if (frozen === undefined) scene.found('STUCK', why)
+    else scene.found('HELD-UP', `while ${frozen.name} is frozen, ${why}`)
   }
 }
 
@@ -94,7 +103,7 @@ function lacksGrant({ kind, error }: SessionProblem): boolean {
 
 /** Such a device learns of a new grant only when its ticket is due, which takes half an hour. */
 function renewUnlisted({ scene, site, devices }: World): void {
-  for (const { screen } of devices.flatMap(({ pages }) => pages)) {
+  for (const { screen } of devices.flatMap(({ runningPages }) => runningPages)) {
     if (screen?.session.problems().snapshot().some(lacksGrant) !== true) continue
     const { peer } = screen.session
     if (!site.unlistedPeers.has(peer.peerId)) continue
@@ -111,6 +120,8 @@ async function timesAt(peer: Peer): Promise<Map<string, number>> {
   for (const list of lists)
     for (const { value } of (await entriesOf(peer, list).entries()).entries)
       for (const [token, count] of Object.entries(value)) add(token, count)
+  for (const { value } of (await tasksOf(peer).entries()).entries)
+    for (const token of tokensIn(Buffer.from(value.title))) add(token, 1)
   const doc = new Doc()
   await syncDoc(peer, documentKey, doc).caughtUp()
   for (const token of tokensIn(Buffer.from(doc.getText().toJSON()))) add(token, 1)

@@ -1,7 +1,10 @@
 /** What goes wrong during a day. Each fault ends by itself, or when the day is over. */
+import { leftUndone, putAwayAtTheWord, takeOutAgain } from './absence.ts'
 import type { Device, World } from './device.ts'
 import { writable } from './model.ts'
+import type { Page } from './page.ts'
 import { signOut } from './sign-out.ts'
+import { errands, runErrand } from './work.ts'
 
 /** Returns false if it cannot happen now. */
 type Fault = (world: World, device: Device, later: Later) => boolean
@@ -24,7 +27,7 @@ const signingOut =
   (answer: 'cancel' | 'go on'): Fault =>
   (world, device, later) => {
     const { scene } = world
-    const screen = scene.pick(device.tabs)?.screen
+    const screen = scene.pick(device.runningPages)?.screen
     if (screen === undefined || device.signingOut !== undefined) return false
     // Otherwise few sign-outs would have anything to warn of.
     if (scene.oneIn(2)) outage('offline')(world, device, later)
@@ -56,14 +59,54 @@ const restore =
     return true
   }
 
+/** The user turns to another tab, which may have to take the lead, and types there. */
+function turnFrom(page: Page | undefined): void {
+  page?.device.runningPages.find(other => other !== page)?.screen?.typeSoon()
+}
+
 export const faults = {
   reload({ scene }, device) {
     const page = scene.pick(device.tabs)
     // Half of them hit the middle of a call.
-    scene.after(scene.pick([0, scene.random.below(30)]), () =>
+    scene.after(scene.pick([0, scene.random.below(30)]), () => {
       page?.reloadLater(scene.pick([0, 0, 3000]), scene.pick(['close', 'crash']))
-    )
+      if (scene.oneIn(2)) turnFrom(page)
+    })
     return page !== undefined
+  },
+
+  /** Half of them stay frozen until the other tab has come to rest, at the end of the day. */
+  'tab frozen'({ scene }, device, later) {
+    const page = scene.pick(device.pages) as Page | undefined
+    if (page?.screen === undefined || device.pages.some(({ isFrozen }) => isFrozen)) return false
+    if (device.tabs.length === 1) device.load(1)
+    const { screen } = page
+    if (scene.oneIn(2)) page.input(() => scene.watch(runErrand(screen, ['video'])))
+    page.after(scene.pick([0, scene.random.below(30), 300]), () => {
+      if (device.signingOut === page || device.runningPages.length < 2) return
+      page.freeze()
+      if (scene.oneIn(2)) turnFrom(page)
+      if (scene.oneIn(2)) later(() => page.resume())
+    })
+    return true
+  },
+
+  /** The user does an errand, often offline. She comes back soon, or when the day is over. */
+  'put away at "on the server"'(world, device, later) {
+    const { scene } = world
+    const screen = scene.pick(device.runningPages)?.screen
+    if (screen === undefined) return false
+    if (scene.oneIn(2)) outage('offline')(world, device, act => scene.after(1500, act))
+    const comeBack = (): void =>
+      later(() => (leftUndone(device) === undefined ? takeOutAgain(device) : comeBack()))
+    const errand = scene.pick(errands.filter(steps => steps.includes('submit')))
+    const workAndWait = async (): Promise<void> => {
+      await runErrand(screen, errand)
+      const whose = scene.pick(['peer', 'session'] as const)
+      putAwayAtTheWord(screen, whose, () => scene.oneIn(4) || comeBack())
+    }
+    screen.page.input(() => scene.watch(workAndWait()))
+    return true
   },
 
   'app closed'({ scene }, device) {
@@ -114,6 +157,20 @@ export const faults = {
     const how = scene.pick(['stop', 'stop', 'kill'] as const)
     scene.note('', `a deploy, which ends the old back end by a ${how}`)
     scene.watch(servers.deploy(scene.pick([0, 500, 3000]), how))
+    return true
+  },
+
+  /** One in three lasts until each user has deleted something, at the end of the day. */
+  'servers full'({ scene, servers }, _device, later) {
+    if (servers.isFull) return false
+    const what = scene.pick(['storage', 'disk'] as const)
+    scene.note('', `the ${what} of each server is full`)
+    servers.fill(what)
+    if (!scene.oneIn(3))
+      later(() => {
+        scene.note('', 'the servers have room')
+        servers.fill('nothing')
+      })
     return true
   },
 

@@ -51,7 +51,7 @@ function add(screen: Screen, size: number): Promise<void> {
   const work = begin(screen, 'file')
   const blob = new Blob([Buffer.alloc(size, work.token)])
   const adding = screen.session.files.add('photos', blob, { encrypt: scene.oneIn(4) })
-  return taken(screen, [work], adding.then(noting(work)))
+  return taken(screen, [work], adding.then(noting(screen, work)))
 }
 
 function copy(screen: Screen, source: File): Promise<void> {
@@ -60,7 +60,7 @@ function copy(screen: Screen, source: File): Promise<void> {
   return taken(
     screen,
     [work],
-    screen.session.files.copy(source.reference, 'photos').then(noting(work))
+    screen.session.files.copy(source.reference, 'photos').then(noting(screen, work))
   )
 }
 
@@ -88,8 +88,12 @@ function isFile(work: Work): work is File {
   return work.reference !== undefined && work.acceptedAtMs !== undefined
 }
 
-function noting(work: Work): (reference: FileReference) => unknown {
-  return reference => Object.assign(work, { reference, path: reference.path })
+/** A frozen page hears of its file's path when another tab has long sent that file. */
+function noting({ page }: Screen, work: Work): (reference: FileReference) => void {
+  return reference => {
+    Object.assign(work, { reference, path: reference.path })
+    page.device.world.site.noteArrivals()
+  }
 }
 
 function contentOf(file: File): Buffer {

@@ -22,13 +22,20 @@ export interface SignOut {
   readonly deletedAtMs: { files?: number; peer?: number }
 }
 
+/** A page, as the ledger knows it. */
+export interface Viewer {
+  readonly isOver: boolean
+  /** When it was last frozen, and when it ran again. */
+  readonly frozenMs?: { readonly from: number; readonly until: number } | undefined
+}
+
 export interface Work {
   readonly kind: WorkKind
   /** A text such as `<write 7>`, which the work carries wherever it is stored. */
   readonly token: string
   readonly account: Account
   /** The page that took it. */
-  readonly page: { readonly isOver: boolean }
+  readonly page: Viewer
   /** The entry that a write changes. */
   readonly place: string | undefined
   readonly begunAtMs: number
@@ -55,6 +62,8 @@ export interface Work {
   needs?: readonly Work[]
   /** Of an action: the back end refuses it until then. */
   refusedUntilMs?: number
+  /** Of an action: a back end has refused it. */
+  wasRefused?: boolean
   /** Of an action: when its `apply` last began. */
   ranAtMs?: number
   /** Of an action: when its `apply` last came to its end. */
@@ -81,6 +90,8 @@ function originalsOf({ source }: Work): readonly Work[] {
 export class Ledger {
   /** When a back end was last killed, by itself or for a restore. */
   crashedAtMs = -1
+  /** When the servers were last put back to a backup. */
+  restoredAtMs = -1
   readonly #scene: Scene
   readonly #works = new Map<string, Work>()
   /** What the servers have now. */
@@ -132,8 +143,10 @@ export class Ledger {
   }
 
   /** The accepted work that a page of the account knows of, and that the device still owes. */
-  awaitedBy(account: Account, page: object): readonly Work[] {
-    const knownSinceMs = this.#scene.nowMs - tabsAgreeMs
+  awaitedBy(account: Account, page: Viewer): readonly Work[] {
+    const { nowMs } = this.#scene
+    const { from = nowMs, until = -Infinity } = page.frozenMs ?? {}
+    const knownSinceMs = (nowMs < until + tabsAgreeMs ? from : nowMs) - tabsAgreeMs
     return this.heldBy(account).filter(
       work => work.page === page || (work.acceptedAtMs ?? Infinity) <= knownSinceMs
     )
@@ -172,7 +185,7 @@ export class Ledger {
   }
 
   /** A device cannot know of a restore at once, so work that has been there counts as sent. */
-  saysOnTheServer(account: Account, page: object): void {
+  saysOnTheServer(account: Account, page: Viewer): void {
     this.#scene.count('checked: on the server')
     for (const work of this.all)
       if (work.page === page && work.acceptedAtMs === undefined && work.arrivedAtMs === undefined)

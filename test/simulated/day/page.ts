@@ -32,9 +32,12 @@ export class Page implements Recipient {
   /** Set while the page shows the app. */
   screen: Screen | undefined
   isOver = false
+  frozenMs: { readonly from: number; until: number } | undefined
   readonly #tab: number
   readonly #realm: Realm
   readonly #peers = new Map<PeerTab, SimulatedBrowser>()
+  /** The tasks that have come due while the page is frozen. */
+  readonly #dueTasks: (() => void)[] = []
 
   constructor(device: Device, tab: number) {
     const { scene } = device.world
@@ -53,10 +56,39 @@ export class Page implements Recipient {
   /** Runs a task of this page after a delay, unless the page has gone. */
   readonly after = (delayMs: number, act: () => void): (() => void) => {
     let isCancelled = false
-    this.device.world.scene.after(delayMs, () => {
-      if (!this.isOver && !isCancelled) inRealm(this.#realm, act)
-    })
+    const task = (): void => {
+      if (this.isOver || isCancelled) return
+      if (this.isFrozen) this.#dueTasks.push(task)
+      else inRealm(this.#realm, act)
+    }
+    this.device.world.scene.after(delayMs, task)
     return () => void (isCancelled = true)
+  }
+
+  get isFrozen(): boolean {
+    return this.frozenMs?.until === Infinity
+  }
+
+  /** The page is told, and then runs no task. It keeps the locks that it has not given up. */
+  freeze(): void {
+    this.input(() => {
+      this.note('is frozen')
+      this.events.dispatchEvent(new Event('freeze'))
+      for (const tab of this.#peers.keys()) tab.suspend('frozen')
+      this.frozenMs = { from: this.device.world.scene.nowMs, until: Infinity }
+    })
+  }
+
+  resume(): void {
+    const { scene } = this.device.world
+    if (this.frozenMs === undefined || !this.isFrozen || this.isOver) return
+    this.note('runs again')
+    this.frozenMs.until = scene.nowMs
+    this.dispatch('resume')
+    inRealm(this.#realm, () => {
+      for (const tab of this.#peers.keys()) tab.resume()
+    })
+    for (const task of this.#dueTasks.splice(0)) scene.after(0, task)
   }
 
   wait(delayMs: number): Promise<void> {
@@ -113,6 +145,7 @@ export class Page implements Recipient {
     this.note(`shows the app of ${session.user}`)
     this.screen = new Screen(this, session)
     this.screen.show()
+    if (scene.oneIn(2)) this.screen?.typeSoon()
     // Some apps lead to their login page. Others let the user work on, and log in in another tab.
     const staysOpen = scene.oneIn(2)
     session.login().subscribe(login => {

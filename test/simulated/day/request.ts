@@ -85,6 +85,7 @@ export function request(page: Page, url: string | URL, init: RequestInit = {}): 
 function breakingOff(start: ArrayBuffer): ReadableStream<Uint8Array> {
   return new ReadableStream({
     start: stream => stream.enqueue(new Uint8Array(start)),
-    pull: stream => stream.error(new Error('aborted'))
+    // This is how Node.js tells of a client that has gone.
+    pull: stream => stream.error(Object.assign(new Error('aborted'), { code: 'ECONNRESET' }))
   })
 }

@@ -10,7 +10,11 @@ export const dayChecks = {
   'NOT-ONCE': 'accepted work arrives once, is listed as refused, or was given up after a warning',
   OVERTAKEN: 'an action finds what was awaited before it',
   UNSENT: 'when the state says "on the server", the servers have everything',
-  CHANGED: 'a sign-out that did not happen has changed nothing'
+  CHANGED: 'a sign-out that did not happen has changed nothing',
+  SWALLOWED: 'a bound field shows each letter at once, and keeps it',
+  'HELD-UP': 'a frozen tab holds up no work of another tab',
+  'LOCKED-OUT': 'full servers let each user log in, read and delete',
+  'LEFT-UNDONE': 'once any state says "on the server", nothing is left for the device to do'
 } as const
 
 export type DayCheck = keyof typeof dayChecks
@@ -28,6 +32,8 @@ export class Scene {
   readonly counts: Record<string, number> = {}
   /** The first of each check. Later ones tend to follow from it. */
   readonly problems = new Map<Word, string>()
+  /** True once the users have stopped working, and no further fault begins. */
+  isEnding = false
   #realWork: Promise<unknown>[] = []
 
   /** With `tracesMessages`, the trace also has what the peers send each other. */

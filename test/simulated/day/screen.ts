@@ -2,16 +2,19 @@
 import { Doc } from 'yjs'
 import type { Session, SessionProblem } from '../../../src/bindings/session/types.ts'
 import { syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
+import type { Live, LiveEntries } from '../../../src/entry/public.ts'
 import { bytesOf } from './app.ts'
 import { tokensIn, waitsForCopy, type Account, type Ledger, type Work } from './ledger.ts'
-import { documentKey, entriesOf, lists } from './model.ts'
+import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
 import type { Page } from './page.ts'
+import { runErrand } from './work.ts'
 
 export class Screen {
   readonly page: Page
   readonly session: Session
   readonly account: Account
   readonly doc = new Doc()
+  readonly tasks: Live<LiveEntries<{ title: string }>>
   /** Set while the document can be edited. */
   synced: SyncedDoc | undefined
   readonly #ledger: Ledger
@@ -21,6 +24,7 @@ export class Screen {
     this.page = page
     this.session = session
     this.account = page.device.accountOf(session.user)
+    this.tasks = tasksOf(session.peer).live()
     this.#ledger = page.device.world.ledger
   }
 
@@ -41,11 +45,26 @@ export class Screen {
       entriesOf(peer, list)
         .live()
         .subscribe(() => undefined)
+    this.tasks.subscribe(() => undefined)
     session.problems().subscribe(problems => this.#list(problems))
     session.sync().subscribe(state => {
       page.note(`says "${state}"`)
       this.look()
     })
+  }
+
+  /** The user types into a field as soon as the page shows one. */
+  typeSoon(): void {
+    const { page, tasks } = this
+    const { scene } = page.device.world
+    let hasBegun = false
+    page.input(() =>
+      tasks.subscribe(({ entries }) => {
+        if (hasBegun || entries.length === 0 || scene.isEnding) return
+        hasBegun = true
+        page.input(() => scene.watch(runErrand(this, ['retitle'])))
+      })
+    )
   }
 
   /** The user looks at the state. */

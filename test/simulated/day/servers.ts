@@ -1,12 +1,15 @@
 /** The servers, and the back ends that run the app's action. Each deploy starts the other of two. */
 import { z } from 'zod'
+import { CommitPlan, refuseBeyond } from '../../../src/adapters/rows/commit-plan.ts'
 import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
 import type { ActionServer } from '../../../src/bindings/actions/types.ts'
+import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { SimulatedStorage } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { pause } from '../../../src/support/surroundings.ts'
 import type { Process } from '../rules/stage.ts'
 import type { Ledger } from './ledger.ts'
-import { entriesOf, marked } from './model.ts'
+import { entriesOf, marked, writeFirstEntries } from './model.ts'
 import type { Scene } from './scene.ts'
 
 export class Servers {
@@ -21,6 +24,7 @@ export class Servers {
   #current: PeerId | undefined
   #spare: PeerId | undefined
   #isChanging = false
+  #isFull = false
 
   constructor(scene: Scene, ledger: Ledger) {
     this.#scene = scene
@@ -37,6 +41,10 @@ export class Servers {
     return this.#isChanging
   }
 
+  get isFull(): boolean {
+    return this.#isFull
+  }
+
   get #all(): readonly PeerId[] {
     return [...this.#servers, ...this.#actionServers.keys()]
   }
@@ -50,6 +58,16 @@ export class Servers {
     for (const server of this.#servers) this.#tellOfRefusals(server)
     this.#current = this.#addBackEnd()
     await this.#scene.pass(10_000, () => this.backEnd !== undefined)
+    await this.#scene.until(writeFirstEntries((this.backEnd as Process).peer))
+  }
+
+  /** At `storageBytesMax` a delete makes room. On a disk that others have filled, it makes none. */
+  fill(what: 'storage' | 'disk' | 'nothing'): void {
+    this.#isFull = what !== 'nothing'
+    for (const { storage } of this.#servers.map(server => this.#scene.stage.cluster.peer(server)))
+      storage.limit = this.#isFull
+        ? limitOf(storage, what === 'storage' ? storage.status().bytes : 1)
+        : undefined
   }
 
   /** A new back end starts. After `overlapMs` the old one is stopped, or killed. */
@@ -81,6 +99,7 @@ export class Servers {
         cluster.peer(peer).storage.restore(copies.get(peer) ?? new Map(), 'files')
       }
       rollBack()
+      this.#ledger.restoredAtMs = this.#scene.nowMs
       await this.#wait(downMs)
       for (const peer of this.#all) if (peer !== this.#spare) cluster.start(peer)
       this.#isChanging = false
@@ -128,7 +147,9 @@ export class Servers {
         if (work === undefined || isOver()) return refuse('Nobody has sent this.')
         scene.note('', `a back end decides on ${token}`)
         ledger.decides(work)
-        return scene.nowMs < (work.refusedUntilMs ?? 0) ? refuse('It is too early.') : token
+        if (scene.nowMs >= (work.refusedUntilMs ?? 0)) return token
+        work.wasRefused = true
+        return refuse('It is too early.')
       },
       apply: async (token, { update, user }) => {
         const work = ledger.named(token)
@@ -137,9 +158,23 @@ export class Servers {
         ledger.applies(work)
         // A call to another service, such as a mail server.
         await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
-        await update(entriesOf(peer, 'bills'), user, marked(token))
+        await update(entriesOf(peer, 'bills'), user, marked(token)).catch((error: unknown) => {
+          // An `apply` that throws is run again, as when the servers are full.
+          if (isStoreError(error) && error.code === 'ERR_QUOTA') delete work.ranAtMs
+          throw error
+        })
         work.doneAtMs = scene.nowMs
       }
     })
   }
+}
+
+/** The limit of real storages, with its reserve. */
+function limitOf(storage: SimulatedStorage, bytesMax: number): SimulatedStorage['limit'] {
+  const rowBytes = (key: Uint8Array): number => {
+    const value = storage.get(key)
+    return value === undefined ? 0 : key.length + value.length
+  }
+  const refuse = refuseBeyond(bytesMax)
+  return batch => new CommitPlan({ bytes: storage.status().bytes, refuse, rowBytes }).admit(batch)
 }

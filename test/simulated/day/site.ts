@@ -18,6 +18,18 @@ export interface Login {
 
 const renewsWithinMs = 6000
 
+/** What a site answers to somebody without a login. Most leave that to the handlers. */
+const guards: readonly (() => Response | undefined)[] = [
+  () => undefined,
+  () => undefined,
+  () => new Response('Forbidden', { status: 403 }),
+  () =>
+    Object.defineProperties(new Response('Log in', { headers: { 'content-type': 'text/html' } }), {
+      redirected: { value: true },
+      url: { value: 'https://app.example/login' }
+    })
+]
+
 export class Site {
   /** The user of each cookie that is valid. */
   readonly logins = new Map<string, string>()
@@ -36,12 +48,14 @@ export class Site {
   readonly #apps = new WeakMap<object, SessionHandler>()
   readonly #deletedPaths = new Set<string>()
   readonly #renewedAtMs = new Map<string, number>()
+  readonly #guard: () => Response | undefined
   #files: (request: Request) => Promise<Response>
 
   constructor(scene: Scene, ledger: Ledger, servers: Servers) {
     this.#scene = scene
     this.#ledger = ledger
     this.#servers = servers
+    this.#guard = scene.pick(guards)
     mkdirSync(this.#uploads)
     this.#files = this.#filesHandler()
     servers.onBackEnd = process =>
@@ -58,6 +72,8 @@ export class Site {
     if (app === undefined) return new Response('Bad gateway', { status: 502 })
     const { pathname, search } = new URL(request.url)
     if (pathname === '/logout') return this.#logOut(request)
+    const guarded = this.#loginOf(request) === undefined ? this.#guard() : undefined
+    if (guarded !== undefined) return guarded
     if (!pathname.startsWith('/files/')) return this.#noteTicket(pathname, await app(request))
     const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
       const response = await this.#files(request)
@@ -66,10 +82,14 @@ export class Site {
     const [response, body] = await this.#scene.outside(answer, act => act())
     if (request.method === 'DELETE' && search === '' && response.ok)
       this.#deletedPaths.add(pathname)
+    this.noteArrivals()
+    return new Response(body.byteLength === 0 ? null : body, response)
+  }
+
+  noteArrivals(): void {
     for (const work of this.#ledger.all)
       if (work.kind === 'file' && this.#ledger.isAtRisk(work) && this.has(work))
         this.#ledger.arrived(work)
-    return new Response(body.byteLength === 0 ? null : body, response)
   }
 
   /** The mark of a delete wins over the bytes of its file. */

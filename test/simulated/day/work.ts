@@ -4,6 +4,7 @@ import { fileSteps } from './file-steps.ts'
 import { entriesOf, marked } from './model.ts'
 import type { Screen } from './screen.ts'
 import { begin, taken, type Step } from './step.ts'
+import { retitle } from './typing.ts'
 
 const steps = {
   /** Edits an entry that other devices edit too. */
@@ -41,6 +42,7 @@ const steps = {
     await taken(screen, [work], synced.saved())
   },
 
+  retitle,
   ...fileSteps,
 
   submit: screen => send(screen, true),
@@ -71,6 +73,7 @@ export const errands: readonly (readonly StepName[])[] = [
   ['put'],
   ['batch'],
   ['type', 'type'],
+  ['retitle', 'like'],
   ['photo', 'edit'],
   ['photo', 'edit', 'submit'],
   ['edit', 'submit', 'edit'],

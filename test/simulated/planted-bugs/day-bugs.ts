@@ -38,5 +38,50 @@ export const dayBugs: readonly PlantedBug[] = [
     replace: '  await parts.erase(false).catch(() => parts.verify())',
     day: true,
     check: 'CHANGED'
+  },
+  {
+    name: 'typing-waits-for-the-connection',
+    breaks: 'letters that are typed just after a start are lost',
+    file: 'store/collections/editor.ts',
+    find: 'isEditable || (isUpdate && isOnScreen)',
+    replace: 'isEditable || (isUpdate && isOnScreen && false)',
+    day: true,
+    check: 'SWALLOWED'
+  },
+  {
+    name: 'frozen-tab-keeps-the-sending-lock',
+    breaks: 'a tab that is frozen during an upload holds up the files of all tabs',
+    file: 'bindings/files/sending-lock.ts',
+    find: 'this.#unanswered >= unansweredMax',
+    replace: 'this.#unanswered >= unansweredMax * 1000',
+    day: true,
+    check: 'HELD-UP'
+  },
+  {
+    name: 'ticket-needs-a-write',
+    breaks: 'nobody can log in to a full server',
+    file: 'bindings/session/ticketed-devices.ts',
+    find: "error.code === 'ERR_CLOSED'",
+    replace: "error.code !== 'ERR_CLOSED'",
+    day: true,
+    check: 'LOCKED-OUT'
+  },
+  {
+    name: 'tombstone-has-no-reserve',
+    breaks: 'a full server refuses the delete of a small value',
+    file: 'store/disk/reserve-use.ts',
+    find: '&& !puts(tombstone)',
+    replace: '|| puts(tombstone)',
+    day: true,
+    check: 'LOCKED-OUT'
+  },
+  {
+    name: 'waiting-action-is-in-no-state',
+    breaks: 'a peer says "on the server" while an action waits in its outbox',
+    file: 'store/outbox/sync-state.ts',
+    find: 'return entries.at[stage].entries.values()',
+    replace: 'return [...entries.at[stage].entries.values()].filter(each => !each.isOfInbox)',
+    day: true,
+    check: 'LEFT-UNDONE'
   }
 ]
