@@ -166,10 +166,19 @@ export async function loadStorageState(
     damagedRows
   }
   if (storage.status().recovered > 0) made.push(...distrustIndex)
-  if (made.length > 0) await storage.write(isNew ? made : withReserve(made))
+  await writeAtStart(storage, made, isNew)
   await markFormat(format, storage)
   await ensureIndexed(storage)
   return { ...state, sums: await storedSums(storage) }
+}
+
+/** A storage that has become full must start again, but a new one must have room. */
+async function writeAtStart(
+  storage: Storage,
+  rows: readonly StorageOperation[],
+  isNew: boolean
+): Promise<void> {
+  if (rows.length > 0) await storage.write(isNew ? rows : withReserve(rows))
 }
 
 /**
