@@ -6,7 +6,7 @@ import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { Room } from './room.ts'
-import type { EndedStep } from './steps.ts'
+import type { KeptResult } from './kept-result.ts'
 import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
@@ -40,7 +40,7 @@ export interface History {
   /** Is set once `apply` has ended. A later attempt only writes what is missing. */
   applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
   readonly unrecorded: Map<string, string>
-  readonly results: Map<string, EndedStep>
+  readonly results: Map<string, KeptResult>
 }
 
 export interface Attempt {

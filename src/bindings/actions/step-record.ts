@@ -102,7 +102,8 @@ class ExactWriter {
 
   /** Classes are told by their names, because a test runner may have globals of its own. */
   #builtIn(value: object): Extract<Exact, object> | undefined {
-    const kind = (Object.getPrototypeOf(value) as object | null)?.constructor.name
+    const prototype = Object.getPrototypeOf(value) as { constructor?: { name: string } } | null
+    const kind = prototype?.constructor?.name
     if (kind === 'Date') return [kind, String((value as Date).getTime())]
     if (kind === 'URL') return [kind, (value as URL).href]
     if (kind === 'Set') return [kind, [...(value as Set<unknown>)].map(each => this.write(each))]
@@ -153,6 +154,12 @@ class ExactWriter {
     )
       for (const name of Object.getOwnPropertyNames(holder))
         if (isMember(name) && !names.has(name)) lost.add(name)
+    // An id of MongoDB, or a decimal, has the same text in a template as in JSON.
+    if (typeof shown === 'string') {
+      const { toString } = value as { toString?: () => unknown }
+      if (toString?.call(value) === shown) lost.delete('toString')
+      else lost.add('toString')
+    }
     if (lost.size + json.length > 0) this.isJson = this.isWhole = false
     const fields = [...names].map(name => [name, this.write(source[name])] as const)
     return json.length === 0 ? [fields, [...lost]] : [fields, [...lost], this.write(json[0])]
@@ -217,6 +224,8 @@ function bytesOf(kind: BytesKind, text: string): unknown {
 
 function withMembers(target: object, [fields, lost, json]: Members, fail: () => never): object {
   const open = { configurable: true, writable: true }
+  if (typeof json === 'string')
+    Object.defineProperty(target, 'toString', { ...open, value: () => json })
   for (const name of lost) Object.defineProperty(target, name, { configurable: true, get: fail })
   for (const [name, value] of fields)
     Object.defineProperty(target, name, { ...open, enumerable: true, value: read(value, fail) })

@@ -8,10 +8,11 @@ import { textOf, utf8 } from '../../support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
+import { KeptResult } from './kept-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import type { StoredAnswer } from './stored.ts'
 
-export interface EndedStep {
+interface EndedStep {
   readonly record: string
   readonly result: unknown
 }
@@ -24,7 +25,7 @@ export interface StepsOptions {
   /** The results of ended steps whose records an earlier run here could not write, by key. */
   readonly unrecorded: Map<string, string>
   /** The results that their records do not have whole, by key. They serve later runs here. */
-  readonly results: Map<string, EndedStep>
+  readonly results: Map<string, KeptResult>
   readonly report: (error: unknown) => void
 }
 
@@ -101,7 +102,7 @@ export class Steps {
     const { values, siblings, context } = await peer.get(key, { ...read, signal })
     const stored = values[0] && textOf(values[0])
     const earlier = stored ?? unrecorded.get(key)
-    const ended = earlier === undefined ? this.#ended(name, key, await work()) : results.get(key)
+    const ended = earlier === undefined ? this.#ended(name, key, await work()) : undefined
     const record = earlier ?? (ended as EndedStep).record
     // The record of an action that keeps failing is renewed, like its decision.
     const renewAtMs = expiresAt - actionRecordMsMax / 2
@@ -110,12 +111,14 @@ export class Steps {
       await peer.put(key, context, record, { ...write, expiresAt, signal })
     }
     unrecorded.delete(key)
-    return ended?.record === record ? ended.result : resultOf(record, () => this.#lacks(name))
+    if (ended !== undefined) return ended.result
+    const kept = results.get(key)
+    return kept?.isTrueFor(record) ? kept.result : resultOf(record, () => this.#lacks(name))
   }
 
   #ended(name: string, key: string, result: unknown): EndedStep {
     const { text: record, has } = recordOf(result)
-    if (has !== 'all') this.#options.results.set(key, { record, result })
+    if (has !== 'all') this.#options.results.set(key, new KeptResult(result, record))
     if (has === 'nothing')
       this.#options.report(
         new StoreError(

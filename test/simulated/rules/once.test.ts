@@ -160,6 +160,34 @@ test.for([
   expect(mailed.map(given => Buffer.isBuffer(given) && pdf.equals(given))).toEqual([true])
 })
 
+test('a run that changes a result and fails leaves the next run the true result', async () => {
+  class User {
+    credit = 100
+    readonly name: string
+    constructor(name: string) {
+      this.name = name
+    }
+  }
+  const { serve, answerTo } = await openShop()
+  const paid: string[] = []
+  let runs = 0
+  serve(() => ({
+    order: doing(async ({ step }) => {
+      runs += 1
+      const users = await step('find', () => ['ada', 'ben', 'cy'].map(name => new User(name)))
+      for (let user = users.shift(); user !== undefined; user = users.shift()) {
+        const { name } = user
+        const credit = (user.credit += 20)
+        await step(`pay ${name}`, () => {
+          if (name === 'ben' && runs === 1) throw new Error('The bank is busy.')
+          paid.push(`${name} ${credit}`)
+        })
+      }
+    })
+  }))
+  expect([await answerTo('order'), paid]).toEqual(['accepted', ['ada 120', 'ben 120', 'cy 120']])
+})
+
 const hugeResponse = { body: 'x'.repeat(300_000) }
 
 test('a result that cannot be recorded is reported, and fails no run that does not use it', async () => {

@@ -1,5 +1,7 @@
 /** A later run gets the true result of a step from its record, or fails. */
+import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
+import { KeptResult } from '../../../src/bindings/actions/kept-result.ts'
 import { recordOf, resultOf } from '../../../src/bindings/actions/step-record.ts'
 
 const lacking = new Error('The record lacks that.')
@@ -59,6 +61,48 @@ test('of an instance with toJSON, only the fields which that shows are recorded'
   expect(JSON.stringify(row)).toBe(JSON.stringify(new Row()))
   expect(() => row.connection).toThrow(lacking)
   expect(recordOf(new Row()).text).not.toContain('hunter2')
+})
+
+test('an id of a database gives its text, as it did in 0.4.0', () => {
+  class Id {
+    toJSON(): string {
+      return 'a7'
+    }
+  }
+  class ObjectId extends Id {
+    override toString(): string {
+      return this.toJSON()
+    }
+  }
+  const { id, other } = repeated({ id: new ObjectId(), other: new Id() })
+  expect([String(id), id.toString()]).toEqual(['a7', 'a7'])
+  expect(() => (other as ObjectId).toString()).toThrow(lacking)
+})
+
+test('the fields of a parsed query, whose prototype has no constructor, come back', () => {
+  const query = Object.assign(Object.create(Object.create(null) as object) as object, { page: '2' })
+  expect(repeated(query).page).toBe('2')
+})
+
+function response() {
+  const socket = Object.assign(new EventEmitter(), { isOpen: true })
+  const data = { ids: [1, 2], at: new Date(1), seen: new Set([1]), sums: new Map([['a', 1]]) }
+  const made = { data, socket, self: {} }
+  return Object.assign(made, { self: made })
+}
+
+test.for<[string, boolean, (result: ReturnType<typeof response>) => unknown]>([
+  ['its socket has closed', true, ({ socket }) => (socket.isOpen = false)],
+  ['a list is reversed', false, ({ data }) => data.ids.reverse()],
+  ['a date is set', false, ({ data }) => data.at.setTime(2)],
+  ['a set has grown', false, ({ data }) => data.seen.add(2)],
+  ['a map has another value', false, ({ data }) => data.sums.set('a', 2)],
+  ['a field is replaced', false, ({ data }) => (data.ids = [])]
+])('after %s, that a result in memory serves a later run is %s', ([, isTrue, change]) => {
+  const result = response()
+  const kept = new KeptResult(result, 'record')
+  change(result)
+  expect([kept.isTrueFor('record'), kept.isTrueFor('another')]).toEqual([isTrue, false])
 })
 
 test('a result with a cycle, a huge one and a function can be awaited, and not used', async () => {
