@@ -144,6 +144,21 @@ test('a key of a map that is put back counts once beside a concurrent edit of it
   expect((await end(peer => carts(peer).get('cart'))).value?.['milk']?.amount).toBe(4)
 })
 
+test('so does the only key of a map that is a field of a record', async () => {
+  const of = record({ shop: text(), items: map(card) })
+  const carts = (peer: Peer) => peer.collection('carts', { of })
+  const withItems = (items: Record<string, typeof milk>) => (peer: Peer) =>
+    carts(peer).update('cart', () => ({ shop: 'Corner', items }))
+  const { cluster, at, act, end } = await devices(withItems({ milk }), peer =>
+    carts(peer).get('cart')
+  )
+  await cutOff(cluster, at(1))
+  await act(1, withItems({ milk: { ...milk, amount: 4 } }))
+  await act(0, withItems({}))
+  await act(0, withItems({ milk }))
+  expect((await end(peer => carts(peer).get('cart'))).value?.items['milk']?.amount).toBe(4)
+})
+
 test('a count that an upgrade has made of a number is put back too', async () => {
   const first = (peer: Peer) => peer.collection('stock', { of: record({ old: number() }) })
   const second = (peer: Peer) =>

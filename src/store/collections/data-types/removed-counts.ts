@@ -51,8 +51,9 @@ export class RemovedCounts {
     }
     const visit = (old: DotNode | undefined, node: DotNode, path: readonly string[]): DotNode => {
       if (old === node) return node
+      // A map that loses its last key goes from the tree with its field.
       for (const [name, child] of old?.children ?? [])
-        if (isEntry(name) && !node.children.has(name)) this.note(entry, child, [...path, name])
+        if (isFieldOrKey(name) && !node.children.has(name)) this.note(entry, child, [...path, name])
       return withEachChild(node, (child, name) => {
         if (name === '#' && old === undefined) return putBack(child, path) ?? child
         if (!isFieldOrKey(name)) return child
