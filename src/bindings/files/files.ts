@@ -4,11 +4,11 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { cell, type Live } from '../../support/live.ts'
+import { cell, until, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { mustBeUser } from '../../support/user-name.ts'
-import { noWork, until } from '../parts/work.ts'
+import { noWork } from '../parts/work.ts'
 import { Cache } from './cache.ts'
 import { Deletions } from './deletions.ts'
 import {

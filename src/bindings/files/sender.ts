@@ -1,7 +1,7 @@
 /** Sends the unsent uploads, copies and deletes, oldest first and one at a time, in one tab. */
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
-import { until } from '../parts/work.ts'
+import { until } from '../../support/live.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
 import { diskError, isDelete, isUnsentCopyOf, type Device, type News, type Row } from './device.ts'

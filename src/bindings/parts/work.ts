@@ -54,5 +54,3 @@ export function following<Value>(
   }
   return live(read(), follow, read)
 }
-
-export { until } from '../../support/live.ts'

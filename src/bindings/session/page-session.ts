@@ -1,9 +1,8 @@
 /** The session of whoever is logged in, for as long as a page lives. It follows logins in all tabs. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { cell, type Cell, type Live } from '../../support/live.ts'
+import { cell, until, type Cell, type Live } from '../../support/live.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
-import { until } from '../parts/work.ts'
 import { LoginMemory } from './login-memory.ts'
 import { pauseAfter } from './session.ts'
 import type { LoginState, Session } from './types.ts'
