@@ -42,12 +42,6 @@ export function inboxGroupOf(sender: string): string {
 }
 
 export const inboxList = (group: string): string => `${actionsName}:${group}`
-
-/** True for the key of an inbox, as a map key. Three bytes come before the name of its list. */
-export function isInboxKey(name: string): boolean {
-  return name.charCodeAt(0) === 0xff && name.startsWith('@actions:inbox-', 3)
-}
-
 export const answersList = (sender: string): string => `${actionsName}:${answersGroup}:${sender}`
 /** `action` is `sender:id`, which is unique in the cluster. */
 export const decisionKey = (action: string): string => `@actions:decision:${action}`

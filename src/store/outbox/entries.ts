@@ -202,28 +202,6 @@ export class Entries implements OwnWrites {
       .sort(byNumber)
   }
 
-  /** The entries that are on their way to a server. */
-  unsent(): readonly OutboxEntry[] {
-    return [...this.at.waiting.entries.values(), ...this.at.held.entries.values()]
-  }
-
-  isUnsent(entry: OutboxEntry): boolean {
-    return (entry.stage === 'waiting' || entry.stage === 'held') && this.contains(entry)
-  }
-
-  /**
-   * Returns a check that those awaited writes which are unsent now are on a server or refused, in
-   * whatever version.
-   */
-  checkOfSent(isAwaited: (entry: OutboxEntry) => boolean): () => boolean {
-    const awaited = this.unsent().filter(isAwaited)
-    return () => {
-      while (awaited.length > 0 && !this.isUnsent(latestOf(awaited.at(-1) as OutboxEntry)))
-        awaited.pop()
-      return awaited.length === 0
-    }
-  }
-
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
@@ -266,14 +244,6 @@ export class Entries implements OwnWrites {
   #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {
     return isStoredStage(stage) ? this.at[stage] : undefined
   }
-}
-
-function latestOf(entry: OutboxEntry): OutboxEntry {
-  let latest = entry
-  while (latest.replacement !== undefined) latest = latest.replacement
-  // An entry that waits through a day of typing must not keep each of its versions in memory.
-  if (latest !== entry) entry.replacement = latest
-  return latest
 }
 
 function recordBytes(record: WholeRecord | undefined): number {

@@ -17,7 +17,7 @@ import {
 import { writeOf } from '../../core/versions/order.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
-import { isInboxKey } from '../../support/action-keys.ts'
+import { isInboxKey } from '../../support/inbox-key.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
 import type { Mark } from './taken-calls.ts'

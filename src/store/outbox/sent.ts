@@ -5,6 +5,7 @@ import type { Run } from '../engine/run.ts'
 import { untilAborted, within } from '../runtime/wait.ts'
 import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
+import { checkOfSent } from './unsent-entries.ts'
 
 /** The outbox has news when it is empty. While a user types or an action waits, it is not. */
 const lookEveryMs = 250
@@ -30,7 +31,8 @@ export async function untilSent(
 ): Promise<void> {
   const { outbox } = peer
   const left = except.key && toMapKey(except.key)
-  const areSent = outbox.entries.checkOfSent(
+  const areSent = checkOfSent(
+    outbox.entries,
     ({ name, isOfInbox }) => name !== left && !(except.actions && isOfInbox)
   )
   let wake = (): void => undefined

@@ -10,6 +10,7 @@ import { within } from '../runtime/wait.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { scopesOf } from './sync-scopes.ts'
+import { checkOfSent, isUnsent, unsentOf } from './unsent-entries.ts'
 
 /** How soon a tab that is new, or has failed to answer, is asked about its parts. */
 const askAgainMs = 250
@@ -92,7 +93,7 @@ export class WaitingActions {
   #noteScopes(entry: OutboxEntry): void {
     const scopes = this.earlierScopes.get(entry) ?? { names: new Set<string>(), upTo: 0 }
     if (scopes.upTo === entry.number || kindsAwaitedBy(entry).length > 0) return
-    for (const { key, number, isOfInbox } of this.#entries.unsent())
+    for (const { key, number, isOfInbox } of unsentOf(this.#entries))
       if (number > scopes.upTo && !isOfInbox)
         for (const name of scopesOf({ key })) scopes.names.add(name)
     scopes.upTo = entry.number
@@ -102,7 +103,7 @@ export class WaitingActions {
   #passOnScopes(entry: OutboxEntry): void {
     const { replacement } = entry
     const scopes = this.earlierScopes.get(entry)
-    if (scopes === undefined || this.#entries.isUnsent(entry)) return
+    if (scopes === undefined || isUnsent(this.#entries, entry)) return
     this.earlierScopes.delete(entry)
     if (replacement !== undefined) this.earlierScopes.set(replacement, scopes)
   }
@@ -121,7 +122,7 @@ export class WaitingActions {
   }
 
   #earlierWrites(): () => boolean {
-    return this.#entries.checkOfSent(({ isOfInbox }) => !isOfInbox)
+    return checkOfSent(this.#entries, ({ isOfInbox }) => !isOfInbox)
   }
 
   async #freeInTurn(name: string): Promise<void> {
