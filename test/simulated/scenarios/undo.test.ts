@@ -197,6 +197,22 @@ test.each<[string, number, (peer: Peer) => Promise<unknown>]>([
   expect((await end(peer => likes(peer).get('post'))).value).toBe(left)
 })
 
+test('two devices that have each reset a count of 1 before, and now add 1 at once, leave 2', async () => {
+  const { cluster, at, act, end } = await devices(
+    peer => likes(peer).put('post', 1),
+    peer => likes(peer).get('post')
+  )
+  const like: Act = peer => likes(peer).update('post', (count = 0) => count + 1)
+  await act(0, peer => likes(peer).delete('post'))
+  await act(0, like)
+  await act(1, peer => likes(peer).delete('post'))
+  await act(0, peer => likes(peer).get('post'))
+  cluster.partition([ada, at(2)], [at(0)], [at(1)])
+  await cluster.run(20_000)
+  for (const device of [0, 1]) await act(device, like)
+  expect((await end(peer => likes(peer).get('post'))).value).toBe(2)
+})
+
 function likes(peer: Peer) {
   return peer.collection('likes', { of: counter() })
 }

@@ -75,7 +75,10 @@ export class RemovedCounts {
     [actor, , , amount]: Dotted,
     isPut: boolean
   ): Counts | undefined {
-    const [here, anywhere] = keysOf(entry, path).map(key => this.#counts.get(key))
+    // A put may be made several times. An update is made once, and a later one is no undo.
+    const [here, anywhere] = keysOf(entry, path).map(key =>
+      isPut ? this.#counts.get(key) : this.#counts.take(key)
+    )
     const ratioOf = (counts: Counts = []): number =>
       counts.some(([other]) => other === actor) ? 0 : Number(amount) / (sumOf(counts) || NaN)
     if (ratioOf(here) === 1) return here
