@@ -93,6 +93,7 @@ function noting({ page }: Screen, work: Work): (reference: FileReference) => voi
   return reference => {
     Object.assign(work, { reference, path: reference.path })
     page.device.world.site.noteArrivals()
+    if (work.arrivedAtMs !== undefined) work.wasCalledSent = false
   }
 }
 
