@@ -88,11 +88,13 @@ function isFile(work: Work): work is File {
   return work.reference !== undefined && work.acceptedAtMs !== undefined
 }
 
-/** A frozen page hears of its file's path when another tab has long sent that file. */
+/** A frozen page hears of its file's path when another tab has long sent or discarded that file. */
 function noting({ page }: Screen, work: Work): (reference: FileReference) => void {
   return reference => {
     Object.assign(work, { reference, path: reference.path })
-    page.device.world.site.noteArrivals()
+    const { site, ledger } = page.device.world
+    site.noteArrivals()
+    if (ledger.discardedPaths.has(reference.path)) work.isGivenUp = true
     if (work.arrivedAtMs !== undefined) work.wasCalledSent = false
   }
 }

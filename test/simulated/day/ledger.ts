@@ -92,6 +92,8 @@ export class Ledger {
   crashedAtMs = -1
   /** When the servers were last put back to a backup. */
   restoredAtMs = -1
+  /** The refused uploads and copies that a user has discarded. */
+  readonly discardedPaths = new Set<string>()
   readonly #scene: Scene
   readonly #works = new Map<string, Work>()
   /** What the servers have now. */

@@ -51,7 +51,7 @@ const steps = {
 
   /** Retries or discards one of the problems that the page lists. */
   async resolve(screen) {
-    const { scene } = screen.page.device.world
+    const { scene, ledger } = screen.page.device.world
     const problems = screen.session.problems().snapshot()
     if (problems.length === 0) return
     const problem = scene.pick(problems)
@@ -60,6 +60,8 @@ const steps = {
     screen.page.note(`${decision}: ${works.map(({ token }) => token).join(' ')}`)
     scene.count(`problem: ${decision}`)
     if (decision === 'discard') for (const work of works) work.isGivenUp = true
+    if (decision === 'discard' && problem.kind === 'file' && problem.file.kind !== 'delete')
+      ledger.discardedPaths.add(problem.file.path)
     if (decision === 'discard' && problem.kind === 'document') screen.synced = undefined
     await taken(screen, [], problem[decision]())
   }
