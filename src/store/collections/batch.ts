@@ -13,7 +13,7 @@ import { kindOf } from '../../support/text.ts'
 import type { Batch, BatchEntryOptions, BatchResult } from '../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../api/requests.ts'
 import { checkRequestOptions } from '../input/options.ts'
-import type { PendingEdits } from '../mirror/edits.ts'
+import { PendingEdit, type PendingEdits } from '../mirror/edits.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
@@ -73,15 +73,18 @@ export async function writeBatch(
   const asked = batch.keys
   if (asked.length === 0) return { durable: true }
   const keys = asked.map(({ key }) => key)
-  const release = edits.announce(keys)
+  const pending = keys.map(key => new PendingEdit(key))
+  const release = edits.announce(pending)
   const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
     if (question === 'entered') {
       void release(true)
       return []
     }
-    // A card that is moved keeps its counts, also if its put comes before its delete.
-    for (const [index, { siblings }] of question.rounds.entries())
+    for (const [index, { siblings, plan }] of question.rounds.entries()) {
+      // A card that is moved keeps its counts, also if its put comes before its delete.
       batch.noteDeletesAt(question.from + index, siblings)
+      pending[question.from + index]?.setRequest(plan.requestId)
+    }
     return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {

@@ -9,7 +9,6 @@
  * would come back for a moment.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
-import { Counts } from '../../core/containers/counts.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded } from '../../core/request-names.ts'
@@ -21,6 +20,7 @@ import type { Mirror } from './mirror.ts'
 import { nameIn } from './subjects.ts'
 
 type Siblings = readonly SiblingInfo[]
+type GoesWithIt = (other: PendingEdit, isEarlier: boolean) => boolean
 
 /** What a live value shows of an entry. */
 export interface ShownEntry {
@@ -92,8 +92,6 @@ export class PendingEdit {
 export class PendingEdits {
   /** The edits of each key, in the order of their calls. */
   readonly #queues = new Map<string, PendingEdit[]>()
-  /** The keys of the batches that the mirrors may not have yet. */
-  readonly #announced = new Counts<string>()
   readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
 
   constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
@@ -103,11 +101,13 @@ export class PendingEdits {
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
   shown(key: Uint8Array): ShownEntry | undefined {
     const queue = this.#queues.get(toMapKey(key)) ?? []
-    const isAnyUnfinished = this.isAnyUnfinished(key)
     const all = this.#mirrorsOf(key)
       .filter(([mirror]) => showsEdits(mirror))
-      .map(([mirror, name]) => shownIn(mirror, name, onTopOf(mirror, queue)))
-      .map(entry => (isAnyUnfinished ? { ...entry, isKnown: false } : entry))
+      .map(([mirror, name]) => {
+        const entry = shownIn(mirror, name, onTopOf(mirror, queue))
+        const isSettled = queue.every(({ isFinal, arrivedIn }) => isFinal || arrivedIn.has(mirror))
+        return isSettled ? entry : { ...entry, isKnown: false }
+      })
     // A mirror that has the last edit may also have what others wrote since. Among equals, the
     // first one wins.
     const rank = ({ isKnown, isEditable, isOnScreen, edit }: ShownEntry): number =>
@@ -123,12 +123,11 @@ export class PendingEdits {
    * can build on them. They stay as they are if the update has to wait for something else anyway.
    */
   makeWaitingPuts(key: Uint8Array): void {
-    const name = toMapKey(key)
-    const queue = this.#queues.get(name) ?? []
-    const waiting = queue.filter(({ isFinal }) => !isFinal)
+    const queue = this.#queues.get(toMapKey(key)) ?? []
+    const waiting = queue.filter(isUnfinished)
     const isShownPut = ({ item, makeNow }: PendingEdit): boolean =>
       item !== undefined && makeNow !== undefined
-    if (waiting.length === 0 || this.#announced.has(name) || !waiting.every(isShownPut)) return
+    if (waiting.length === 0 || !waiting.every(isShownPut)) return
     if (!this.#mirrorsOf(key).some(([each, item]) => showsEdits(each) && isLoadedIn(each, item)))
       return
     try {
@@ -140,10 +139,7 @@ export class PendingEdits {
 
   /** True if it is not settled yet what an edit of the key, or a batch with it, will write. */
   isAnyUnfinished(key: Uint8Array): boolean {
-    const name = toMapKey(key)
-    return (
-      this.#announced.has(name) || (this.#queues.get(name) ?? []).some(({ isFinal }) => !isFinal)
-    )
+    return (this.#queues.get(toMapKey(key)) ?? []).some(isUnfinished)
   }
 
   /** True if {@link shown} has an answer. */
@@ -165,9 +161,8 @@ export class PendingEdits {
 
   /** Makes the call that writes an edit, and shows the edit meanwhile. */
   during<Result>(edit: PendingEdit, write: () => Promise<Result>): Promise<Result> {
-    const key = toMapKey(edit.key)
     const writing = write()
-    this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
+    this.#add(edit)
     writing.then(
       () => this.#succeeded(edit),
       (error: unknown) => this.#failed(edit, error)
@@ -179,17 +174,18 @@ export class PendingEdits {
   }
 
   /**
-   * A batch is about to write these keys. It is shown only when the mirrors get it, and until then
-   * no edit is made to what they show. The returned function ends that: at once if the batch has
-   * failed, and otherwise when the mirrors have caught up.
+   * A batch is about to make these edits. They have no result, so each is shown only when a mirror
+   * gets it, and until then no edit is made to what that mirror shows. The returned function removes
+   * them: at once if the batch has failed, and otherwise when the mirrors have caught up.
    */
-  announce(keys: readonly Uint8Array[]): (isWritten: boolean) => Promise<void> {
-    const names = keys.map(toMapKey)
-    for (const name of names) this.#announced.add(name, 1)
+  announce(edits: readonly PendingEdit[]): (isWritten: boolean) => Promise<void> {
+    for (const edit of edits) this.#add(edit)
     const release = async (isWritten: boolean): Promise<void> => {
-      const mirrors = new Set(keys.flatMap(key => this.#mirrorsOf(key).map(([mirror]) => mirror)))
+      const mirrors = new Set(
+        edits.flatMap(({ key }) => this.#mirrorsOf(key).map(([mirror]) => mirror))
+      )
       if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.readersCaughtUp()))
-      for (const name of names) this.#announced.add(name, -1)
+      for (const edit of edits) this.#dequeue(edit, () => false)
     }
     let released: Promise<void> | undefined
     return isWritten => (released ??= release(isWritten))
@@ -245,18 +241,28 @@ export class PendingEdits {
     })
   }
 
-  #remove(
-    edit: PendingEdit,
-    goesWithIt: (other: PendingEdit, isEarlier: boolean) => boolean
-  ): void {
+  #add(edit: PendingEdit): void {
+    const key = toMapKey(edit.key)
+    this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
+  }
+
+  #remove(edit: PendingEdit, goesWithIt: GoesWithIt): void {
+    this.#dequeue(edit, goesWithIt)
+    this.show(edit)
+  }
+
+  #dequeue(edit: PendingEdit, goesWithIt: GoesWithIt): void {
     const key = toMapKey(edit.key)
     const queue = this.#queues.get(key) ?? []
     const at = queue.indexOf(edit)
     const left = queue.filter((each, index) => each !== edit && !goesWithIt(each, index < at))
     if (left.length > 0) this.#queues.set(key, left)
     else this.#queues.delete(key)
-    this.show(edit)
   }
+}
+
+function isUnfinished({ isFinal, arrivedIn }: PendingEdit): boolean {
+  return !isFinal && arrivedIn.size === 0
 }
 
 function shownIn(mirror: Mirror, name: string, edit: PendingEdit | undefined): ShownEntry {

@@ -1,7 +1,7 @@
 /** Tabs that share a peer, and are frozen at every moment of their edits. */
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { adding, cartsOf, twoTabs, type Carts } from './two-tabs.ts'
 
 const emptyings = {
@@ -142,6 +142,38 @@ test.each([0, 1, 2, 4, 8, 30])(
       Promise.all([countsOf(each).get('moves'), cartsOf(each).get('ours')])
     )
     expect(found.map(({ values }) => values)).toEqual([[1], []])
+  }
+)
+
+test.each(['leader', 'follower'] as const)(
+  'each letter stays that the %s types into an entry as soon as a batch has moved it',
+  async role => {
+    const { cluster, server, tabs } = await twoTabs()
+    const peer = await tabs[role].tab.created
+    const cardsOf = (each: Peer, board: string) =>
+      each.collection('cards', { of: text() }).in(board)
+    const [home, work] = [cardsOf(peer, 'home'), cardsOf(peer, 'work')]
+    const list = work.live()
+    const field = () => list.snapshot().entries[0]?.value
+    const calls: Promise<unknown>[] = [home.put('tax', 'Do')]
+    list.subscribe(() => undefined)
+    await cluster.run(3000)
+    calls.push(
+      peer.batch(batch => {
+        batch.put(work, 'tax', 'Do')
+        batch.delete(home, 'tax')
+      })
+    )
+    await cluster.runUntil(() => field() !== undefined)
+    for (const letter of ' the taxes') {
+      const typed = `${field()}${letter}`
+      calls.push(work.update('tax', () => typed))
+      await cluster.run(1)
+    }
+    await cluster.run(3000)
+    await Promise.all(calls)
+    const { value } = await cluster.ask(server, each => cardsOf(each, 'work').get('tax'))
+    expect([field(), value]).toEqual(['Do the taxes', 'Do the taxes'])
   }
 )
 
