@@ -9,7 +9,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { actionsName, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
 import { keyBytes } from '../../support/key-input.ts'
-import type { Live } from '../../support/live.ts'
+import { until, type Live } from '../../support/live.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec } from './inbox-value.ts'
 import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
@@ -73,8 +73,14 @@ export class Inbox {
     )
   }
 
-  /** Takes off the marks of a page of 0.4.0. The outbox then waits for what they stood for. */
+  /**
+   * Takes off the marks of a page of 0.4.0. The outbox then waits for what they stood for. Unsent
+   * marks stay while the device is offline, because a tab of 0.4.0 may be the one that sends them.
+   */
   async lift(): Promise<void> {
+    const isConnected = (state: SyncState): boolean =>
+      state === 'saved here' || state === 'on the server'
+    await until(this.#sync, isConnected, this.#signal)
     const held = this.#shown.filter(isHeld).map(awaiting)
     await this.#change(held, list => (list.some(isHeld) ? list.map(awaiting) : list))
   }

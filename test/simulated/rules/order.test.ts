@@ -175,6 +175,9 @@ async function withStoredAction(fields: object, opensActions: boolean) {
 
 test('an action that a page of 0.4.0 has left with its mark runs when the actions are opened', async () => {
   const { cluster, device, read } = await withStoredAction({ held: [] }, true)
+  const unsent = await cluster.ask(device, peer => peer.outbox())
+  await cluster.run(5000)
+  expect(await cluster.ask(device, peer => peer.outbox())).toEqual(unsent)
   cluster.network.reconnect(device)
   await cluster.runUntil(() => read.length > 0)
   expect(read).toEqual(['Soup'])
