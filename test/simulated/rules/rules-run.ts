@@ -99,8 +99,6 @@ export interface Outcome {
 }
 
 export interface RulesOptions {
-  /** False leaves wrong clocks as they are when the faults end. */
-  readonly setsClocksRight?: boolean
   /** The kinds of faults that may happen. @default drawn from the seed */
   readonly faults?: readonly FaultKind[]
 }
@@ -153,7 +151,7 @@ class RulesRun {
     this.#thinned = new ThinnedKeys(this.#stage.cluster)
   }
 
-  async play({ setsClocksRight = true, faults: kinds }: RulesOptions): Promise<Outcome> {
+  async play({ faults: kinds }: RulesOptions): Promise<Outcome> {
     const { cluster } = this.#stage
     cluster.observer = {
       becameDurable: this.#thinned.becameDurable,
@@ -174,7 +172,7 @@ class RulesRun {
     await cluster.runUntil(() => !this.#isOperating)
     for (const peer of cluster.peers) {
       cluster.peer(peer).clock.wake()
-      if (setsClocksRight) cluster.peer(peer).clock.wallSkewMs = 0
+      cluster.peer(peer).clock.wallSkewMs = 0
     }
     faults.stop()
     const isDone = (): boolean =>

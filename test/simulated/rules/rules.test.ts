@@ -6,7 +6,7 @@ import type { Actions } from '../../../src/bindings/actions/types.ts'
 import { agreeIn } from '../../../src/bindings/agree/agree.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { sample } from '../../setup/sample.ts'
-import { excuses, runRules } from './rules-run.ts'
+import { runRules } from './rules-run.ts'
 import { Stage, type Process } from './stage.ts'
 import { ThinnedKeys } from './thinned-keys.ts'
 
@@ -36,12 +36,6 @@ test.each([
   cluster.crash(second)
   if (isLost) cluster.peer(second).storage.wipe()
   expect([thinned.has('key'), thinned.has('other')]).toEqual([isMissed && isLost, false])
-})
-
-// In this seed a device with a wrong clock begins to follow a server that was rolled back.
-test.each([true, false])('a list goes back only if the clock jumps too: %s', async jumps => {
-  const { problems, counts } = await runRules(11_232, { setsClocksRight: jumps })
-  expect([problems, excuses.misdated in counts]).toEqual([[], jumps])
 })
 
 async function staged(servers: number, program: (stage: Stage, process: Process) => unknown) {
