@@ -75,6 +75,7 @@ function verdictOf(tab: Page): Promise<unknown> {
 test.each<[string, string, RequestListener]>([
   ['a 401 with a page', 'ended', page(401)],
   ['a 403 with a page', 'ended', page(403)],
+  ['a 419 with a page', 'ended', page(419)],
   ["a 403 with an app's own JSON", 'ended', json(403, { detail: 'Log in.' })],
   ['a redirect to the login', 'ended', redirect(() => '/login?next=/api/mesh')],
   ['a redirect to the home page', 'ended', redirect(() => '/')],

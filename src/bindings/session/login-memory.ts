@@ -4,6 +4,7 @@
  */
 import { live, type Live } from '../../support/live.ts'
 import { fieldsOf, type Account } from './app-server.ts'
+import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { noteSigningOut } from './signing-out-cookie.ts'
 
 export type Remembered =
@@ -55,6 +56,7 @@ export class LoginMemory {
   write(remembered: Remembered): void {
     unstored.set(this.#key, this.#store(remembered) ? undefined : remembered)
     noteSigningOut(this.#cluster, remembered.login === 'signing out' ? remembered.user : undefined)
+    if (remembered.login !== 'active') dropPrivatePagesKeptForBack()
     this.#tell?.(remembered)
   }
 

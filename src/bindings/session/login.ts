@@ -2,6 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import { renderedUsers } from '../rendered/page-logins.ts'
 import { AppServer, type Account } from './app-server.ts'
+import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { LoginMemory, type Remembered } from './login-memory.ts'
 import type { SessionOptions } from './types.ts'
 
@@ -70,6 +71,7 @@ export class Login {
       await this.#check(account.user).catch(() => this.#ended(account.user, undefined))
       throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
     }
+    dropPrivatePagesKeptForBack()
     if (this.memory.read().login === 'ended') this.memory.write({ login: 'active', ...account })
     return ticket
   }

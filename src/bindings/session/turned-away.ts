@@ -13,12 +13,15 @@ export interface Answer {
   readonly fields: Readonly<Record<string, unknown>>
 }
 
+/** Laravel says 419 for a login that has expired, and IIS says 440. */
+const turnedAwayStatuses = [403, 419, 440]
+
 /** For an answer to `GET url` that names no user. */
 export function isTurnedAway({ response, text, fields }: Answer, url: string): boolean {
   const { code } = Object(fields['error']) as { code?: unknown }
   // The handler's own 403 is for a page of another site, and no new login mends that.
   if (typeof code === 'string' && code.startsWith('ERR_')) return false
-  if (response.status === 403 || isLedAway(response, url)) return true
+  if (turnedAwayStatuses.includes(response.status) || isLedAway(response, url)) return true
   // A hotel's page asks for a password too, but no hotel can answer over HTTPS.
   const asksForPassword = /<input\s[^<>]*\btype=["']?password/i.test(text)
   return response.ok && response.url.startsWith('https:') && asksForPassword

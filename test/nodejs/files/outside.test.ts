@@ -61,13 +61,14 @@ describe.each(s3Servers)('with %s', server => {
   })
 })
 
-test.each(Object.entries(strangers))('%s is no answer of the handler', async (_name, stranger) => {
+test.each(Object.entries(strangers))('%s is no answer of the handler', async (name, stranger) => {
+  const failure = code(name === 'a redirect to a login' ? 'ERR_NOT_ADMITTED' : 'ERR_NETWORK')
   const { state, pass, open } = await serve()
   const [ada, bob, blob] = [await open('ada'), await open('bob'), blobOf(1000)]
   state.before = stranger
   const photo = await ada.add('board:1', blob)
-  expect(await until(() => ada.uploads().snapshot().error)).toMatchObject(code('ERR_NETWORK'))
-  await expect(bob.get(photo)).rejects.toMatchObject(code('ERR_NETWORK'))
+  expect(await until(() => ada.uploads().snapshot().error)).toMatchObject(failure)
+  await expect(bob.get(photo)).rejects.toMatchObject(failure)
   state.before = pass
   await sent(ada)
   expect(await areEqual(await bob.get(photo), blob)).toBe(true)

@@ -1,0 +1,13 @@
+/**
+ * Ben opens a receipt by its URL, returns to the app, and is removed from the household. For Back,
+ * Chromium keeps even a page with `no-store` in memory, until a cookie of its site changes. So a
+ * session changes one whenever its user's rights may have changed, and leaves none behind.
+ */
+export function dropPrivatePagesKeptForBack(): void {
+  try {
+    for (const seconds of [1, 0])
+      document.cookie = `dynamesh-rights=new; path=/; max-age=${seconds}`
+  } catch {
+    // A page that may set no cookie, as in a sandbox, has no login by a cookie either.
+  }
+}
