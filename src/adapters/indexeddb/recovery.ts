@@ -32,7 +32,8 @@ export async function recover(
   logReader: LogReader,
   sealed: LogRecord | undefined
 ): Promise<Recovered> {
-  const has = (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
+  // If `reading` threw here, nobody would wait for the reads that have begun.
+  const has = async (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
     reading(
       connection,
       store,
