@@ -50,6 +50,48 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       titles: ['a backlog leaves the inbox in a few writes, and only its refusal stays'],
       kind: 'inside',
       reason: 'It constructs the private class `Inbox`.'
+    },
+    {
+      file: 'test/simulated/scenarios/edits-at-once.test.ts',
+      titles: [
+        'just after a start an update is made to what the owners have, although a kept copy is shown'
+      ],
+      kind: 'corrected',
+      reason: 'That wait lost the letters of a bound field. The update is made to what is shown.'
+    },
+    {
+      file: 'test/nodejs/files/outside.test.ts',
+      titles: ['a redirect to a login is no answer of the handler'],
+      kind: 'corrected',
+      reason: 'It expects `ERR_NETWORK`, which took an ended login for offline.'
+    },
+    {
+      file: 'test/simulated/day/day.test.ts',
+      titles: [
+        ...[1, 2, 3, 4, 5].map(
+          seed =>
+            `writes, text, actions and files have one order, one state and one sign-out: seed ${seed}`
+        ),
+        'a tab that opens during a sign-out does not break it off: seed 4892',
+        'a copy whose source never comes is listed: seed 4970'
+      ],
+      kind: 'inside',
+      reason: 'It imitates the private lock for sending files, which has another signature now.'
+    },
+    {
+      file: 'test/simulated/rules/rules.test.ts',
+      titles: ['a list goes back only if the clock jumps too: true'],
+      kind: 'inside',
+      reason: 'It expects one seed to need an excuse, and that seed tells another story now.'
+    },
+    {
+      file: 'test/nodejs/cli/recovery.test.ts',
+      titles: [
+        'the steps of "Backing up servers" work',
+        'the steps of "Rebuilding a cluster" work'
+      ],
+      kind: 'inside',
+      reason: 'They fail against 0.4.0 too, since they misread the commands of its manual.'
     }
   ],
   '30c5d83': [

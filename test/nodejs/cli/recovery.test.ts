@@ -20,7 +20,7 @@ let root: string
 
 /** The words of each command in a section, without `dynamesh`. */
 function commandsOf(title: string): readonly (readonly string[])[] {
-  const section = page.split(/^## /m).find(text => text.startsWith(`${title}\n`)) ?? ''
+  const section = page.split(/^##+ /m).find(text => text.startsWith(`${title}\n`)) ?? ''
   return [...section.matchAll(/^dynamesh (.*?) *(?:#.*)?$/gm)].map(([, words = '']) =>
     words.split(' ')
   )
@@ -97,11 +97,11 @@ async function expectRing(
 }
 
 /** The server has every key on its own disk. */
-async function expectAllAt(server: RunningPeer): Promise<void> {
+async function expectAllAt(server: RunningPeer, otherKeys = 0): Promise<void> {
   await eventually(
     async () =>
       expect(JSON.parse(await run(server.data, ['status', '--json']))).toMatchObject({
-        keys: keys.length
+        keys: keys.length + otherKeys
       }),
     200
   )
@@ -228,7 +228,8 @@ const disasters: Readonly<
     await before.stop()
     const servers = await twoServers()
     for (const words of restoring) await run(servers[0].data, words)
-    await expectAllAt(servers[1])
+    // The pause of the actions has left its tombstone.
+    await expectAllAt(servers[1], 1)
     const device = await open(servers[0])
     try {
       await expectRing(servers[1], servers, [device])
