@@ -23,6 +23,7 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import { sessionHandler } from '../../../src/entry/session-server.ts'
 import { patienceMs } from '../../setup/patience.ts'
+import { poll } from '../../setup/scrape.ts'
 
 export interface Setting {
   /** Has the server's storage and the uploads. */
@@ -41,13 +42,6 @@ const codeOf = (call: Promise<unknown>): Promise<string | undefined> =>
     () => undefined,
     (error: unknown) => (error as StoreError).code
   )
-
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + patienceMs; !(await holds());) {
-    assert(performance.now() < endMs, `It has not happened that ${what}.`)
-    await new Promise(resolve => setTimeout(resolve, 20))
-  }
-}
 
 export async function playFullServer(setting: Setting): Promise<void> {
   const { serverFolder, devicesFolder, fill, tell } = setting
@@ -99,7 +93,7 @@ export async function playFullServer(setting: Setting): Promise<void> {
   const areFilesSent = (): boolean => files.uploads().snapshot().unsent.length === 0
 
   const photo = await files.add('notes', new Blob([randomBytes(100_000)]))
-  await until('the photo is uploaded', areFilesSent)
+  await poll('the photo is uploaded', areFilesSent)
   const phoneFolder = join(devicesFolder, 'phone')
   await (await logIn('ada', phoneFolder)).stop()
   const bensFolder = join(devicesFolder, 'ben')
@@ -116,11 +110,11 @@ export async function playFullServer(setting: Setting): Promise<void> {
   }
   const readAndDelete = async (device: Peer, name: string): Promise<void> => {
     const notes = listOf(device, name)
-    await until(`the ${name} reads`, async () => !(await codeOf(notes.get('0'))))
+    await poll(`the ${name} reads`, async () => !(await codeOf(notes.get('0'))))
     assert.equal((await notes.get('0')).value, 'x')
     await notes.delete('0')
     await notes.clear()
-    await until(
+    await poll(
       `the ${name} has deleted its list`,
       async () => (await listOf(server, name).keys()).length === 0
     )
@@ -152,17 +146,17 @@ export async function playFullServer(setting: Setting): Promise<void> {
   assert.equal((await files.get(photo)).size, 100_000)
   fill?.()
   await files.delete(photo)
-  await until('the photo is deleted', areFilesSent)
+  await poll('the photo is deleted', areFilesSent)
   assert.deepEqual((await uploads.list('notes')).files, [])
   tell?.('the photo is deleted')
 
   // The servers have noted the first of Ben's devices, and had no room to note the second.
   bens.push(await logIn('ben'))
-  for (const device of bens) await until('Ben reads', async () => !(await isOut(device)))
+  for (const device of bens) await poll('Ben reads', async () => !(await isOut(device)))
   users.delete('ben')
   fill?.()
   await backEnd.sessions.renew('ben')
-  for (const device of bens) await until('Ben is out', () => isOut(device))
+  for (const device of bens) await poll('Ben is out', () => isOut(device))
   tell?.('the removed user is out')
 
   await Promise.all([backEnd.peer, ...bens].map(peer => peer.stop()))
@@ -176,7 +170,7 @@ export async function playFullServer(setting: Setting): Promise<void> {
   assert.equal((await listOf(server, 'kept').keys()).length, ids.length)
   // That device has a stored ticket, which is not an hour old.
   const ben = await logIn('ben', bensFolder)
-  await until('the server refuses Ben', () => (server.metrics()['hello.refused'] ?? 0) > 0)
+  await poll('the server refuses Ben', () => (server.metrics()['hello.refused'] ?? 0) > 0)
   assert(await isOut(ben))
   tell?.('the removed user is still out')
 }

@@ -37,7 +37,10 @@ async function documented<Exports>(file: string): Promise<Exports> {
   const [library, framework] = ['../../../src/entry/nodejs.ts', 'express'].map(
     name => `'${import.meta.resolve(name)}'`
   ) as [string, string]
-  await writeFile(path, code.replace("'dynamesh'", library).replace("'express'", framework))
+  await writeFile(
+    path,
+    code.replace(/'dynamesh(\/server)?'/, library).replace("'express'", framework)
+  )
   return (await import(path)) as Exports
 }
 
