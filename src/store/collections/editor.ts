@@ -125,9 +125,11 @@ export class Editor {
     let draftBase: Siblings | undefined
     // Ann adds a task, and types its title while the put still waits for the owners.
     if (change.isPut && mayBeMade)
-      edit.makeNow = previous => {
-        const ownBase = draftBase ?? previous?.item?.siblings ?? shown?.siblings ?? []
-        made = make(ownBase, true)
+      edit.makeNow = (previous, stored) => {
+        const base = draftBase ?? previous?.item?.siblings ?? stored
+        // Made to nothing, the put would not replace a value that is about to be loaded.
+        if (base === undefined) return
+        made = make(base, true)
         edit.previous = previous
       }
     if (shown !== undefined && mayBeMade && this.#isFit(shown, !change.isPut)) {

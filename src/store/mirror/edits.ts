@@ -54,8 +54,11 @@ export class PendingEdit {
   item: ViewItem | undefined
   /** False until `item` is what the edit writes. No later edit may build on it before. */
   isFinal = false
-  /** Only for a put: makes it final without the owners, on top of the edit before it, if any. */
-  makeNow: ((previous: PendingEdit | undefined) => void) | undefined
+  /**
+   * Only for a put: makes it final without the owners, if it is known what it replaces. That is the
+   * edit before it, or else what a mirror has `stored`.
+   */
+  makeNow: ((previous: PendingEdit | undefined, stored: Siblings | undefined) => void) | undefined
   /** The edit whose result this one was made to, until the running peer has this one. */
   previous: PendingEdit | undefined
   /** Why it must not be written any more. */
@@ -128,10 +131,16 @@ export class PendingEdits {
     const isShownPut = ({ item, makeNow }: PendingEdit): boolean =>
       item !== undefined && makeNow !== undefined
     if (waiting.length === 0 || !waiting.every(isShownPut)) return
-    if (!this.#mirrorsOf(key).some(([each, item]) => showsEdits(each) && isLoadedIn(each, item)))
-      return
+    const below = this.#mirrorsOf(key)
+      .filter(([mirror, name]) => showsEdits(mirror) && isLoadedIn(mirror, name))
+      .map(([mirror, name]) => shownIn(mirror, name, undefined))
+    if (below.length === 0) return
+    const stored = below.find(({ isKnown }) => isKnown)?.siblings
     try {
-      for (const put of waiting) put.makeNow?.(queue[queue.indexOf(put) - 1])
+      for (const put of waiting) {
+        put.makeNow?.(queue[queue.indexOf(put) - 1], stored)
+        if (!put.isFinal) return
+      }
     } catch {
       // The put's own call reports why it cannot be made.
     }

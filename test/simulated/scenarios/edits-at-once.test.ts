@@ -361,3 +361,16 @@ test('an update is made to all that a kept list shows, although the owners that 
   await cluster.ask(tab, peer => notes(peer).update('b', (note = '') => `${note} three`))
   expect(shown).toEqual(['one', 'one,two', 'one,two three'])
 })
+
+test('a put replaces an entry that its list has not loaded yet, also with an update behind it', async () => {
+  const { cluster, tab } = await farDevice()
+  const likes = (peer: Peer) => peer.collection('likes', { of: counter() })
+  await cluster.ask(ada, peer => likes(peer).put('post', 3))
+  await cluster.ask(tab, peer => {
+    likes(peer)
+      .live()
+      .subscribe(() => undefined)
+    return Promise.all([likes(peer).put('post', 3), likes(peer).update('post', (n = 0) => n + 1)])
+  })
+  expect((await cluster.ask(ada, peer => likes(peer).get('post'))).value).toBe(4)
+})
