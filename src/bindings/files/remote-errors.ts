@@ -40,7 +40,7 @@ export function errorOf(status: number, text: string): StoreError {
   // An app's own middleware may refuse with a bare status. A page is a proxy's or a login's.
   const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
   return isRefusal
-    ? error(`The request for the file was answered with ${status}.`)
+    ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })
     : foreignAnswer(status)
 }
 

@@ -47,8 +47,12 @@ const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
 /** A permit has the signed URLs of some parts. */
 const permitBytesMax = 256 * 1024
 
-/** By the peer of a session, which hears of each failed request: its login may have ended. */
-export const failureListeners: WeakMap<object, (error: StoreError) => void> = new WeakMap()
+/**
+ * By the peer of a session, which hears of each failed request: its login may have ended. It gives
+ * the error with which the request fails.
+ */
+export const failureListeners: WeakMap<object, (error: StoreError) => Promise<StoreError>> =
+  new WeakMap()
 
 export class Remote {
   readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>
@@ -273,10 +277,10 @@ export class Remote {
   }
 
   readonly #watched: typeof watched = (ended, request) =>
-    watched(ended, request).catch((error: unknown) => {
+    watched(ended, request).catch(async (error: unknown) => {
       const { peer } = this.#options
-      if (peer !== undefined && isStoreError(error)) failureListeners.get(peer)?.(error)
-      throw error
+      const listener = peer && failureListeners.get(peer)
+      throw listener !== undefined && isStoreError(error) ? await listener(error) : error
     })
 }
 

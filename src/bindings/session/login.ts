@@ -14,7 +14,8 @@ export class Login {
   readonly memory: LoginMemory
   readonly #cluster: string
   readonly #logOut: SessionOptions['logOut']
-  #isChecking = false
+  /** Resolves to the error of a check that has failed. */
+  #checking: Promise<StoreError | void> | undefined
 
   constructor(options: SessionOptions) {
     this.server = new AppServer(options)
@@ -76,13 +77,21 @@ export class Login {
     return ticket
   }
 
-  /** Asks in the background whether that user is still logged in. */
-  doubt(user: string): void {
-    if (this.#isChecking || !this.memory.isActive(user)) return
-    this.#isChecking = true
-    void this.#check(user)
-      .catch(() => undefined)
-      .finally(() => (this.#isChecking = false))
+  /**
+   * A request for a file has failed, so this asks whether that user is still logged in. A guard's
+   * 403 waits for the answer: if it only says that the login has ended, the file is not refused.
+   */
+  async explained(user: string, error: StoreError): Promise<StoreError> {
+    const { code, details } = error
+    if (!['ERR_NOT_ADMITTED', 'ERR_FORBIDDEN', 'ERR_NETWORK'].includes(code)) return error
+    if (this.memory.isActive(user))
+      this.#checking ??= this.#check(user)
+        .catch((failure: unknown) => failure as StoreError)
+        .finally(() => (this.#checking = undefined))
+    if (code !== 'ERR_FORBIDDEN' || details['isOfGuard'] !== true) return error
+    const failure = await this.#checking
+    if (this.memory.isActive(user)) return failure ?? error
+    return new StoreError('ERR_NOT_ADMITTED', 'The login has ended.', { cause: error })
   }
 
   /** The user's data has been deleted. */

@@ -52,9 +52,7 @@ export async function openSessionOn(
     ticket: ({ peerId, signal }) => login.ticket({ user, authority }, peerId, signal)
   })
   // A ticket outlasts its login, so a request for a file may be the first to meet the end.
-  failureListeners.set(peer, ({ code }) => {
-    if (['ERR_NOT_ADMITTED', 'ERR_FORBIDDEN', 'ERR_NETWORK'].includes(code)) login.doubt(user)
-  })
+  failureListeners.set(peer, error => login.explained(user, error))
   try {
     const files = await openFiles({
       ...(typeof filesOptions === 'string' ? { url: filesOptions } : filesOptions),

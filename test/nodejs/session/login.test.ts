@@ -60,7 +60,8 @@ async function browser() {
     openFiles: options => openFiles({ ...options, storage: join(folder, options.storage) })
   }
   const open = async (logOut?: SessionOptions['logOut']): Promise<Session | undefined> => {
-    const places = { url: 'http://app.test', join: peer.status().addresses }
+    const url = 'http://app.test'
+    const places = { url, files: `${url}/files`, join: peer.status().addresses }
     const session = await openSessionOn(openers, { ...places, cluster, peer: common, logOut })
     onTestFinished(() => session?.close())
     return session
@@ -186,6 +187,13 @@ test.each<[string, (session: Session) => Promise<unknown>]>([
   await session.close()
   state.network = offline
   await expect(open()).rejects.toMatchObject({ code: 'ERR_NETWORK' })
+})
+
+test('a file is not refused by a guard whose 403 only says that the login has ended', async () => {
+  const { state, open } = await browser()
+  const session = (await open()) as Session
+  state.network = guarding
+  await expect(session.files.get(photoOfBen)).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
 })
 
 test('a filter that refuses each POST has not ended the login', async () => {
