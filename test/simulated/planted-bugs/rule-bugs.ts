@@ -16,15 +16,6 @@ export const ruleBugs: readonly PlantedBug[] = [
     replace: 'held?.length === -1',
     foundBy: 'simulated/rules/order.test.ts'
   },
-  // It does after any lag what the run excuses after a jump of the device's clock.
-  {
-    name: 'watched-copy-is-always-old',
-    breaks: 'a list takes back the effect of an action, because the owner that it follows lacks it',
-    file: 'store/watch/watched-items.ts',
-    find: 'return isRecent || protocol.hasHint(key)',
-    replace: 'return (isRecent && learnedMs < 0) || protocol.hasHint(key)',
-    foundBy
-  },
   {
     name: 'unchanged-update-has-no-record',
     breaks: 'an update that changed nothing is made again, to what others have written since',

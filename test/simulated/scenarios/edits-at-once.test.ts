@@ -343,24 +343,27 @@ test('a retried update counts once on such a device also if too few owners answe
   expect([...shown]).toEqual(['one two three'])
 })
 
-test('an update is made to all that a kept list shows, although the owners that answer its read lack a part of that', async () => {
-  const { cluster, tab, screen } = await farDevice()
-  const shown = await screen()
-  const { storage } = cluster.peer(ada)
-  await cluster.run(1000)
-  const snapshot = storage.snapshot()
-  cluster.withholds = ({ message }) => message.type === 'list-page'
-  await cluster.restart(ada)
-  await cluster.ask(ada, peer => notes(peer).put('b', 'two'))
-  await cluster.run(5000)
-  await cluster.ask(tab, peer => notes(peer).get('b'))
-  cluster.crash(ada)
-  storage.restore(snapshot)
-  cluster.start(ada)
-  await cluster.run(5000)
-  await cluster.ask(tab, peer => notes(peer).update('b', (note = '') => `${note} three`))
-  expect(shown).toEqual(['one', 'one,two', 'one,two three'])
-})
+test.each<UpdateOptions>([{}, { r: 1 }])(
+  'an update with %o is made to all that a kept list shows, although the owners that answer lack a part of that',
+  async options => {
+    const { cluster, tab, screen } = await farDevice()
+    const shown = await screen()
+    const { storage } = cluster.peer(ada)
+    await cluster.run(1000)
+    const snapshot = storage.snapshot()
+    cluster.withholds = ({ message }) => message.type === 'list-page'
+    await cluster.restart(ada)
+    await cluster.ask(ada, peer => notes(peer).put('b', 'two'))
+    await cluster.run(5000)
+    await cluster.ask(tab, peer => notes(peer).get('b'))
+    cluster.crash(ada)
+    storage.restore(snapshot)
+    cluster.start(ada)
+    await cluster.run(5000)
+    await cluster.ask(tab, peer => notes(peer).update('b', (note = '') => `${note} three`, options))
+    expect(shown).toEqual(['one', 'one,two', 'one,two three'])
+  }
+)
 
 test('a put replaces an entry that its list has not loaded yet, also with an update behind it', async () => {
   const { cluster, tab } = await farDevice()
