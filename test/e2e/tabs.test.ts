@@ -57,7 +57,9 @@ async function servePage(root: string): Promise<PreviewServer> {
   ))
     await writeFile(
       join(root, file),
-      text.replace("cluster: 'shop',", "$& tabs: 'each', settleMs: 0,")
+      text
+        .replace("cluster: 'shop',", "$& tabs: 'each', settleMs: 0,")
+        .replace('const cart =', 'globalThis.peerState = () => peer.status().state\n$&')
     )
   const common = { root, configFile: false, logLevel: 'error' } as const
   await build({ ...common, resolve: { alias: { dynamesh: entry } }, build: { target: 'es2023' } })
@@ -203,6 +205,9 @@ describe('two tabs of one browser', () => {
     await expect
       .poll(() => databases(left), { timeout: 120_000 })
       .toEqual(['dynamesh:shop-data', 'dynamesh:shop-data~2', 'dynamesh:shop-data~3'])
+    // A database exists before its peer runs again, and the page shows the old cart meanwhile.
+    for (const page of [left, right])
+      await expect.poll(() => page.evaluate('peerState()'), patient).not.toBe('storage-lost')
     for (const page of [left, right]) await showsCart(page, 'bread', 'eggs', 'milk', 'tea')
     await addItem(right, 'salt')
     for (const page of [left, right]) await showsCart(page, 'bread', 'eggs', 'milk', 'salt', 'tea')

@@ -165,7 +165,13 @@ describe('a device that was cut off', () => {
     await edge.put('late', undefined, 'there')
     device.cutNetwork(false)
     expect(shown(await known.next())).toEqual(['["milk"]', 'owners'])
-    expect(shown(await firstOfUnknown)).toEqual(['there', 'owners'])
+    // The value may reach the device before enough owners have answered its watch.
+    let late = await firstOfUnknown
+    if ((late.value as WatchChange).from === 'kept') {
+      expect(shown(late)).toEqual(['there', 'kept'])
+      late = await unknown.next()
+    }
+    expect(shown(late)).toEqual(['there', 'owners'])
     await edge.put(['list', '1'], (first.value as WatchChange).context, 'changed')
     expect(shown(await known.next())).toEqual(['changed', 'owners'])
     device.cutNetwork(true)
