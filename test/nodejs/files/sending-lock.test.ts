@@ -26,7 +26,8 @@ test('a tab keeps the lock while it answers, and sends again after it has lost i
   for (let question = 0; question < 20; question++) {
     const answered = Promise.withResolvers<void>()
     second.heard = () => answered.resolve(heard())
-    await vi.advanceTimersToNextTimerAsync()
+    // Not to the next timer, which may be one that an earlier file of this process has left.
+    await vi.advanceTimersByTimeAsync(1000)
     await answered.promise
   }
   expect(steps).toEqual(['first sends'])
