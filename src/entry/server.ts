@@ -1,7 +1,31 @@
 /**
- * `dynamesh/server`: what `dynamesh` is under Node.js, whatever resolves the import. With
- * `moduleResolution: 'bundler'`, as in Next.js, TypeScript gives `dynamesh` the types of a page.
+ * `dynamesh/server`: the back end of an app, and all that `dynamesh` has under Node.js. With
+ * `moduleResolution: 'bundler'`, as in Next.js, TypeScript gives `dynamesh` itself the types of a page.
  *
  * @packageDocumentation
  */
 export * from './nodejs.ts'
+import { startServerOn } from '../bindings/server/start-server.ts'
+import type { AppServer, ServerOptions } from '../bindings/server/types.ts'
+import { openAppStore } from '../platforms/nodejs/app/store.ts'
+import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
+
+export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
+
+/**
+ * Starts the whole back end of an app: the store in a folder, its key, sessions, files, actions and
+ * a health check. A further call for the same folder gives the same server, with the new `login`,
+ * `actions`, `files` and `session`.
+ *
+ * @throws StoreError `ERR_OPTIONS` for bad options; `ERR_CONFIG` for a folder whose store or key is
+ * missing, or that has another key; `ERR_STORE_LOCKED` while another process keeps the folder;
+ * `ERR_IO` if it cannot be written
+ *
+ * @example const started = await startServer({ cluster: 'shop', data: 'data', login: () => ({ user: 'ada', grants: [] }) })
+ */
+export function startServer<Extra = void>(
+  options: ServerOptions<Extra>
+): Promise<AppServer<Extra>> {
+  const host = { authorityOf, issueTicket, openStore: openAppStore }
+  return startServerOn(host, options as ServerOptions<unknown>)
+}

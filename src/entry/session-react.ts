@@ -7,7 +7,7 @@
 
 import type { ActionDefinitions } from '../bindings/actions/definition.ts'
 import type { SessionView } from '../bindings/session/page-session.ts'
-import type { SessionOptions } from '../bindings/session/types.ts'
+import type { PageOptions } from '../bindings/session/types.ts'
 import { useSessionFrom } from '../bindings/session/use-session.ts'
 import { openSession } from './session.ts'
 
@@ -19,10 +19,10 @@ export { useProblems } from '../bindings/session/use-session.ts'
  * share one session for each cluster, which stays open for as long as the page does. The options of
  * the first call count, but `headers` and `logOut` are those of the latest render that has them.
  *
- * @example const { session: opened, login } = useSession({ cluster: 'shop', url: '/api/mesh' })
+ * @example const { session: opened, login } = useSession()
  */
 export function useSession<Definitions extends ActionDefinitions = ActionDefinitions>(
-  options: SessionOptions
+  options: PageOptions = {}
 ): SessionView<Definitions> {
   return useSessionFrom(openSession, options) as unknown as SessionView<Definitions>
 }

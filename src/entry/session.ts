@@ -5,7 +5,7 @@
  */
 import type { ActionDefinitions } from '../bindings/actions/definition.ts'
 import { openSessionOn } from '../bindings/session/session.ts'
-import type { Session, SessionOptions } from '../bindings/session/types.ts'
+import type { PageOptions, Session } from '../bindings/session/types.ts'
 import { createPeer } from './browser-split.ts'
 import { openFiles } from './files.ts'
 
@@ -14,6 +14,7 @@ export type { FileProblem } from '../bindings/files/types.ts'
 export type { DocumentProblem } from '../bindings/parts/work.ts'
 export type {
   LoginState,
+  PageOptions,
   Session,
   SessionOptions,
   SessionProblem,
@@ -26,10 +27,10 @@ export type {
  * the app server, and otherwise rejects with `ERR_NETWORK`. Its type argument is the type of the
  * back end's actions.
  *
- * @example const opened = await openSession({ cluster: 'shop', url: '/api/mesh' })
+ * @example const opened = await openSession()
  */
 export function openSession<Definitions extends ActionDefinitions = ActionDefinitions>(
-  options: SessionOptions
+  options: PageOptions = {}
 ): Promise<Session<Definitions> | undefined> {
   return openSessionOn({ createPeer, openFiles }, options) as Promise<
     Session<Definitions> | undefined

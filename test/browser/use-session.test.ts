@@ -3,17 +3,17 @@ import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { SessionOptions } from '../../src/bindings/session/types.ts'
+import type { PageOptions } from '../../src/bindings/session/types.ts'
 import { useSessionFrom } from '../../src/bindings/session/use-session.ts'
 
 test.each(['first', 'last'])(
   'a component without logOut and headers, drawn %s, leaves those of another',
   async place => {
-    const opened = Promise.withResolvers<SessionOptions>()
-    const open = vi.fn(async (options: SessionOptions): Promise<undefined> => {
+    const opened = Promise.withResolvers<PageOptions>()
+    const open = vi.fn(async (options: PageOptions): Promise<undefined> => {
       opened.resolve(options)
     })
-    function Part(options: SessionOptions): null {
+    function Part(options: PageOptions): null {
       useSessionFrom(open, options)
       return null
     }

@@ -121,11 +121,14 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
   cli: [
     'store/api/',
     'store/operations/',
+    'support/escape.ts',
     'support/prometheus-text.ts',
+    'support/text.ts',
     'store/device/backup-format.ts',
     'store/device/backup-reader.ts',
     'store/input/secret.ts',
     'adapters/filesystem/disk-space.ts',
+    'adapters/filesystem/filesystem-error.ts',
     'adapters/filesystem/make-folder.ts',
     'platforms/secret.ts',
     'platforms/nodejs/'

@@ -77,6 +77,7 @@ const surroundings = `
   declare const cards: DataTypeCollection<{ place: Place }>, entries: { id: string; value: { place: Place } }[]
   declare const files: import('./entry/files.ts').Files, photo: import('./entry/files.ts').FileReference
   declare const handle: import('./entry/files-server.ts').FilesHandler
+  declare const mesh: import('./entry/server.ts').AppServer, createServer: typeof import('node:http').createServer
   declare function retry(): void
   declare const part: import('./entry/nodejs.ts').DevicePart, session: import('./entry/session.ts').Session
   import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, ActionsOperator, Applying, Deciding } from './entry/actions.ts'

@@ -3,7 +3,7 @@
  * signal.
  */
 import { runProgram } from '../../src/cli/program.ts'
-import { printableLines } from '../../src/cli/terminal/escape.ts'
+import { printableLines } from '../../src/support/escape.ts'
 import type { ParentMessage, Terminal } from '../../src/cli/terminal/terminal.ts'
 
 export interface TestTerminalOptions {

@@ -31,6 +31,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Tabs and workers', 'docs/guides/tabs.md']
   ],
   Users: [
+    ['The server of an app', 'docs/guides/server.md'],
     ['Logins and sessions', 'docs/guides/sessions.md'],
     ['A login with passwords', 'docs/guides/passwords.md'],
     ['Users and tickets', 'docs/guides/users-and-tickets.md'],
@@ -62,6 +63,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   Calls: [
     ['Entry points', 'docs/reference/calls.md'],
     ['dynamesh', 'docs/reference/calls/dynamesh.md'],
+    ['dynamesh/server', 'docs/reference/calls/server.md'],
     ['dynamesh/react', 'docs/reference/calls/react.md'],
     ['dynamesh/session', 'docs/reference/calls/session.md'],
     ['dynamesh/rendered', 'docs/reference/calls/rendered.md'],

@@ -65,6 +65,8 @@ export interface Libp2pNetworkOptions {
   readonly earlier?: readonly string[]
   /** Addresses to publish instead of those that are listened on. */
   readonly announce: readonly string[]
+  /** Chooses which of this peer's addresses others learn. @default all */
+  readonly published?: (addresses: readonly string[]) => readonly string[]
   /** Forward connections for others. */
   readonly relay: boolean
   /**
@@ -453,7 +455,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #updateAddresses(): void {
     if (this.#host === undefined || this.#stopping !== undefined) return
-    const addresses = this.#mesh?.addresses(this.#host.libp2p) ?? []
+    const all = this.#mesh?.addresses(this.#host.libp2p) ?? []
+    const addresses = this.#options.published?.(all) ?? all
     if (addresses.join() === this.#addresses.join()) return
     this.#addresses = addresses
     this.#handlers?.addresses(addresses)

@@ -2,7 +2,10 @@
 import type { RenderedRows } from '../../store/api/rendered.ts'
 import { cell, type Cell } from '../../support/live.ts'
 
-/** By cluster. `undefined` stands for nobody. A server opens no session, so it has none of these. */
+/**
+ * By cluster, or by the empty text for a session that names none. `undefined` stands for nobody. A
+ * server opens no session, so it has none of these.
+ */
 export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__PURE__ */ cell<
   ReadonlyMap<string, string | undefined>
 >(new Map())
@@ -11,12 +14,14 @@ export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__P
 export const renderedUsers: Map<string, RenderedRows['user']> = /* @__PURE__ */ new Map()
 
 export function noteLogin(cluster: string, user: string | undefined): void {
-  renderedUsers.delete(cluster)
+  if (cluster === '') renderedUsers.clear()
+  else renderedUsers.delete(cluster)
   pageLogins.set(new Map(pageLogins.snapshot()).set(cluster, user))
 }
 
 /** True once it is known that the user of these rows is not logged in. */
 export function isUserGone({ cluster, user }: RenderedRows): boolean {
   const logins = pageLogins.snapshot()
-  return logins.has(cluster) && logins.get(cluster) !== user
+  const name = logins.has(cluster) ? cluster : ''
+  return logins.has(name) && logins.get(name) !== user
 }

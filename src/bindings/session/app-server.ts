@@ -1,8 +1,9 @@
 /** The page's requests to `sessionHandler`. */
 import { StoreError } from '../../core/errors.ts'
 import { shortText } from '../files/answers.ts'
+import { knownData, knownDataHeader, sessionPath } from './mesh-paths.ts'
 import { fetchUnlessLedAway, isTurnedAway, type Answer } from './turned-away.ts'
-import type { SessionOptions } from './types.ts'
+import type { PageOptions } from './types.ts'
 import { userHeader } from './user-header.ts'
 
 /** Who is logged in. */
@@ -10,22 +11,28 @@ export interface Account {
   readonly user: string
   /** The public half of the cluster's key. */
   readonly authority: string
+  /** Only `startServer` tells it. */
+  readonly cluster?: string | undefined
 }
 
 /** A ticket with a thousand long grants has some hundred kilobytes. */
 const answerBytesMax = 2 ** 21
 
 export class AppServer {
-  readonly #options: SessionOptions
+  readonly #options: PageOptions
+  readonly #known: () => Partial<Account>
 
-  constructor(options: SessionOptions) {
+  /** `known` gives what the browser remembers of the server. */
+  constructor(options: PageOptions, known: () => Partial<Account>) {
     this.#options = options
+    this.#known = known
   }
 
   /** `undefined` if nobody is logged in, by the word of the handler or of a guard before it. */
   async account(timeoutMs: number): Promise<Account | undefined> {
     const names = ['user', 'authority'] as const
-    return this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
+    const fields = await this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
+    return fields && { user: fields.user, authority: fields.authority, ...clusterIn(fields) }
   }
 
   /** `undefined` if that user is not logged in. */
@@ -35,7 +42,9 @@ export class AppServer {
 
   async headers(user: string | undefined): Promise<Record<string, string>> {
     const own = user === undefined ? {} : { [userHeader]: encodeURIComponent(user) }
-    return { ...(await this.#options.headers?.()), ...own }
+    const { cluster, authority } = this.#known()
+    const known = cluster && authority ? { [knownDataHeader]: knownData(cluster, authority) } : {}
+    return { ...(await this.#options.headers?.()), ...own, ...known }
   }
 
   async #ask<Name extends string>(
@@ -45,7 +54,7 @@ export class AppServer {
     signal: AbortSignal,
     names: readonly Name[]
   ): Promise<Record<Name, string> | undefined> {
-    const url = this.#options.url.replace(/\/$/, '') + route
+    const url = (this.#options.url ?? sessionPath).replace(/\/$/, '') + route
     const answer = await this.#fetch(method, url, user, signal).catch((cause: unknown) => {
       throw new StoreError('ERR_NETWORK', `The app server cannot be reached at ${url}.`, {
         cause
@@ -55,7 +64,7 @@ export class AppServer {
     const [{ status }, { fields }] = [answer.response, answer]
     // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
     if (status === 200 && names.every(name => typeof fields[name] === 'string'))
-      return Object.fromEntries(names.map(name => [name, fields[name]])) as Record<Name, string>
+      return fields as Record<Name, string>
     if (method === 'GET' && isTurnedAway(answer, url)) return undefined
     const { message } = Object(fields['error']) as { message?: unknown }
     const why = typeof message === 'string' ? message : 'That is no answer of sessionHandler.'
@@ -85,6 +94,9 @@ export class AppServer {
     return { response, text, fields: fieldsOf(text) }
   }
 }
+
+export const clusterIn = ({ cluster }: Record<string, unknown>): Pick<Account, 'cluster'> =>
+  typeof cluster === 'string' ? { cluster } : {}
 
 export function fieldsOf(text: string): Record<string, unknown> {
   try {

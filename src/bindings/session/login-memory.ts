@@ -3,7 +3,7 @@
  * shut once the login is known to have ended.
  */
 import { live, type Live } from '../../support/live.ts'
-import { fieldsOf, type Account } from './app-server.ts'
+import { clusterIn, fieldsOf, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { noteSigningOut } from './signing-out-cookie.ts'
 
@@ -16,7 +16,7 @@ export type Remembered =
  * What the browser's storage has refused, by key, as it does when it is full or blocked. The page's
  * next session must know of a sign-out too.
  */
-const unstored = new Map<string, Remembered | undefined>()
+const unstored = new Map<string, string | undefined>()
 
 export class LoginMemory {
   /** Tells of changes by this object, and by other tabs. */
@@ -25,6 +25,7 @@ export class LoginMemory {
   readonly #key: string
   #tell: ((change: unknown) => void) | undefined
 
+  /** `cluster` is empty for a page that leaves the name to its server. */
   constructor(cluster: string) {
     this.#cluster = cluster
     this.#key = `dynamesh-session:${cluster}`
@@ -38,14 +39,20 @@ export class LoginMemory {
   }
 
   read(): Remembered {
-    const kept = unstored.get(this.#key)
-    if (kept !== undefined) return kept
-    const { login, user, authority } = fieldsOf(this.#text() ?? '')
+    const fields = this.#fields()
+    const { login, user, authority } = fields
     if (typeof user !== 'string') return { login: login === 'ended' ? login : 'signed out' }
     if (login === 'signing out') return { login, user }
     return login === 'active' && typeof authority === 'string'
-      ? { login, user, authority }
+      ? { login, user, authority, ...clusterIn(fields) }
       : { login: 'signed out' }
+  }
+
+  /** What `startServer` has told. It outlasts a login, as the data on this device does. */
+  known(): Partial<Account> {
+    const fields = this.#fields()
+    const { authority } = fields
+    return { ...clusterIn(fields), ...(typeof authority === 'string' && { authority }) }
   }
 
   isActive(user: string): boolean {
@@ -54,16 +61,33 @@ export class LoginMemory {
   }
 
   write(remembered: Remembered): void {
-    unstored.set(this.#key, this.#store(remembered) ? undefined : remembered)
-    noteSigningOut(this.#cluster, remembered.login === 'signing out' ? remembered.user : undefined)
-    if (remembered.login !== 'active') dropPrivatePagesKeptForBack()
+    const { login } = remembered
+    const known = this.known()
+    const { cluster } = login === 'active' ? remembered : known
+    const text = JSON.stringify({
+      ...(login === 'ended' && cluster ? known : { cluster }),
+      ...remembered
+    })
+    unstored.set(
+      this.#key,
+      this.#store(login === 'signed out' ? undefined : text) ? undefined : text
+    )
+    noteSigningOut(
+      this.#cluster || (cluster ?? ''),
+      login === 'signing out' ? remembered.user : undefined
+    )
+    if (login !== 'active') dropPrivatePagesKeptForBack()
     this.#tell?.(remembered)
   }
 
-  #store(remembered: Remembered): boolean {
+  #fields(): Record<string, unknown> {
+    return fieldsOf(unstored.get(this.#key) ?? this.#text() ?? '')
+  }
+
+  #store(text: string | undefined): boolean {
     try {
-      if (remembered.login === 'signed out') localStorage.removeItem(this.#key)
-      else localStorage.setItem(this.#key, JSON.stringify(remembered))
+      if (text === undefined) localStorage.removeItem(this.#key)
+      else localStorage.setItem(this.#key, text)
       return true
     } catch {
       // A full storage must not go on naming the last user.

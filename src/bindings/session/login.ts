@@ -1,10 +1,10 @@
 /** Finds out who is logged in, by the app server's word or else by the browser's memory. */
 import { StoreError } from '../../core/errors.ts'
-import { renderedUsers } from '../rendered/page-logins.ts'
+import { noteLogin, renderedUsers } from '../rendered/page-logins.ts'
 import { AppServer, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { LoginMemory, type Remembered } from './login-memory.ts'
-import type { SessionOptions } from './types.ts'
+import type { PageOptions } from './types.ts'
 
 /** With a remembered user, a silent network must not keep the app from opening. */
 const answerMs = { remembered: 2000, needed: 30_000 } as const
@@ -12,14 +12,14 @@ const answerMs = { remembered: 2000, needed: 30_000 } as const
 export class Login {
   readonly server: AppServer
   readonly memory: LoginMemory
-  readonly #cluster: string
-  readonly #logOut: SessionOptions['logOut']
+  readonly #cluster: string | undefined
+  readonly #logOut: PageOptions['logOut']
   /** Resolves to the error of a check that has failed. */
   #checking: Promise<StoreError | void> | undefined
 
-  constructor(options: SessionOptions) {
-    this.server = new AppServer(options)
-    this.memory = new LoginMemory(options.cluster)
+  constructor(options: PageOptions) {
+    this.memory = new LoginMemory(options.cluster ?? '')
+    this.server = new AppServer(options, () => this.memory.known())
     this.#cluster = options.cluster
     this.#logOut = options.logOut
   }
@@ -33,8 +33,8 @@ export class Login {
     const { memory, server } = this
     const before = memory.read()
     // A page that was rendered for Ben must not open Ada's data because an answer is slow.
-    const isRemembered =
-      before.login === 'active' && before.user === (renderedUsers.get(this.#cluster) ?? before.user)
+    const rendered = renderedUsers.get(this.#cluster ?? memory.known().cluster ?? '')
+    const isRemembered = before.login === 'active' && before.user === (rendered ?? before.user)
     let account: Account | undefined
     try {
       account = await server.account(isRemembered ? answerMs.remembered : answerMs.needed)
@@ -92,6 +92,11 @@ export class Login {
     const failure = await this.#checking
     if (this.memory.isActive(user)) return failure ?? error
     return new StoreError('ERR_NOT_ADMITTED', 'The login has ended.', { cause: error })
+  }
+
+  /** Rows that were rendered for anybody but this user leave the screen. */
+  tellRenderedRows(user: string | undefined): void {
+    noteLogin(this.#cluster ?? '', user)
   }
 
   /** The user's data has been deleted. */

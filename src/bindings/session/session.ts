@@ -13,11 +13,11 @@ import type { Actions } from '../actions/types.ts'
 import { failureListeners } from '../files/remote.ts'
 import type { Files, FilesOptions } from '../files/types.ts'
 import { following } from '../parts/work.ts'
-import { noteLogin } from '../rendered/page-logins.ts'
 import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
 import { problemsOfDevice, stateOfDevice } from './all-work.ts'
 import { Login } from './login.ts'
-import type { LoginState, Session, SessionOptions, SessionProblem } from './types.ts'
+import { filesPath, meshPath } from './mesh-paths.ts'
+import type { LoginState, Session, PageOptions, SessionProblem } from './types.ts'
 
 /** What a session needs of its platform. */
 export interface Openers {
@@ -33,15 +33,18 @@ export function pauseAfter(failures: number, signal: AbortSignal): Promise<void>
 
 export async function openSessionOn(
   { createPeer, openFiles }: Openers,
-  options: SessionOptions
+  options: PageOptions
 ): Promise<Session | undefined> {
   mustBeValid(options)
   const login = new Login(options)
   const account = await login.account()
-  noteLogin(options.cluster, account?.user)
+  login.tellRenderedRows(account?.user)
   if (account === undefined) return undefined
-  const { cluster, join = '/mesh', files: filesOptions = '/files' } = options
+  const { cluster = account.cluster, url, join = meshPath } = options
+  const { files: filesOptions = url === undefined ? filesPath : '/files' } = options
   const { user, authority } = account
+  if (cluster === undefined)
+    throw new StoreError('ERR_OPTIONS', 'With your own sessionHandler, give the option cluster.')
   const storage = options.storage?.(user) ?? `${cluster}-${user}`
   const peer = await createPeer({
     ...options.peer,
@@ -49,7 +52,7 @@ export async function openSessionOn(
     authority,
     storage,
     join,
-    ticket: ({ peerId, signal }) => login.ticket({ user, authority }, peerId, signal)
+    ticket: ({ peerId, signal }) => login.ticket(account, peerId, signal)
   })
   // A ticket outlasts its login, so a request for a file may be the first to meet the end.
   failureListeners.set(peer, error => login.explained(user, error))
@@ -70,11 +73,11 @@ export async function openSessionOn(
   }
 }
 
-export function mustBeValid(options: SessionOptions): void {
+export function mustBeValid(options: PageOptions): void {
   const functions = ['logOut', 'headers', 'storage']
   const names = ['cluster', 'url', 'join', 'files', 'peer', ...functions]
   const reader = new OptionReader('session options', options, names)
-  for (const name of ['cluster', 'url']) reader.text(name, '', 4096, reader.get(name) ?? '')
+  for (const name of ['cluster', 'url']) reader.text(name, '', 4096)
   for (const name of functions)
     if (!['undefined', 'function'].includes(typeof reader.get(name)))
       reader.problem('ERR_OPTIONS', `${name} must be a function`)
@@ -182,7 +185,7 @@ class UserSession implements Session {
       // The peer tries again by itself if this fails.
       if (login === 'active' && before === 'ended') this.peer.renewTicket().catch(() => undefined)
       before = login
-      noteLogin(this.peer.cluster, login === 'active' ? this.user : undefined)
+      this.#login.tellRenderedRows(login === 'active' ? this.user : undefined)
     })
   }
 

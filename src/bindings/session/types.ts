@@ -10,15 +10,15 @@ import type { ActionProblem, Actions } from '../actions/types.ts'
 import type { FileProblem, Files, FilesOptions } from '../files/types.ts'
 import type { DocumentProblem } from '../parts/work.ts'
 
-/** The options of `openSession` and `useSession`. */
-export interface SessionOptions {
-  /** The name of the cluster. */
-  readonly cluster: string
-  /** Where `sessionHandler` is mounted, such as `'/api/mesh'`. */
-  readonly url: string
+/** The options of `openSession` and `useSession`. With `startServer`, a page needs none of them. */
+export interface PageOptions {
+  /** The name of the cluster. @default the one that `startServer` tells */
+  readonly cluster?: string | undefined
+  /** Where your own `sessionHandler` is mounted, such as `'/api/mesh'`. @default `'/mesh/session'` */
+  readonly url?: string | undefined
   /** The servers, as for `createPeer`. @default `'/mesh'` */
   readonly join?: PeerOptions['join']
-  /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. @default `'/files'` */
+  /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. @default `'/mesh/files'`, or `'/files'` if `url` is given */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
    * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then
@@ -34,6 +34,14 @@ export interface SessionOptions {
   readonly peer?:
     | Omit<PeerOptions, 'cluster' | 'storage' | 'join' | 'authority' | 'ticket'>
     | undefined
+}
+
+/** The options for a back end that mounts `sessionHandler` itself. */
+export interface SessionOptions extends PageOptions {
+  /** The name of the cluster. */
+  readonly cluster: string
+  /** Where `sessionHandler` is mounted, such as `'/api/mesh'`. */
+  readonly url: string
 }
 
 /**

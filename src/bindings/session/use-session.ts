@@ -4,15 +4,15 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import { useLive } from '../react/use-live.ts'
 import { PageSession, type SessionView } from './page-session.ts'
 import { mustBeValid } from './session.ts'
-import type { Session, SessionOptions, SessionProblem } from './types.ts'
+import type { Session, PageOptions, SessionProblem } from './types.ts'
 
-type Open = (options: SessionOptions) => Promise<Session | undefined>
+type Open = (options: PageOptions) => Promise<Session | undefined>
 
 interface Shared {
   readonly page: PageSession
   /** Those of the latest render that had them, since they may have a newer token. */
-  headers?: SessionOptions['headers']
-  logOut?: SessionOptions['logOut']
+  headers?: PageOptions['headers']
+  logOut?: PageOptions['logOut']
 }
 
 const sessions = new Map<string, Shared>()
@@ -25,8 +25,8 @@ const opening: SessionView = {
 const none: readonly never[] = []
 
 /** The work of `useSession`, which `entry/session-react.ts` describes. */
-export function useSessionFrom(open: Open, options: SessionOptions): SessionView {
-  const { cluster } = options
+export function useSessionFrom(open: Open, options: PageOptions): SessionView {
+  const { cluster = '' } = options
   const [, setOpened] = useState<Shared>()
   useEffect(() => {
     const shared = sessions.get(cluster) ?? sharedSession(open, options)
@@ -37,16 +37,16 @@ export function useSessionFrom(open: Open, options: SessionOptions): SessionView
   return useLive(sessions.get(cluster)?.page.view, opening)
 }
 
-function sharedSession(open: Open, first: SessionOptions): Shared {
+function sharedSession(open: Open, first: PageOptions): Shared {
   mustBeValid(first)
-  const withLatestFunctions = (): SessionOptions => ({
+  const withLatestFunctions = (): PageOptions => ({
     ...first,
     headers: async () => (await shared.headers?.()) ?? {},
     logOut: shared.logOut && (() => shared.logOut?.())
   })
-  const page = new PageSession(first.cluster, () => open(withLatestFunctions()))
+  const page = new PageSession(first.cluster ?? '', () => open(withLatestFunctions()))
   const shared: Shared = { page }
-  sessions.set(first.cluster, shared)
+  sessions.set(first.cluster ?? '', shared)
   return shared
 }
 

@@ -3,7 +3,7 @@
  * or as a client peer of its own that stores nothing. Both look the same to the command.
  */
 import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
-import type { ChangesOptions, ListChanges } from '../../store/api/changes.ts'
+import type { ChangesOptions } from '../../store/api/changes.ts'
 import type {
   DeleteOptions,
   DeleteResult,
@@ -11,9 +11,7 @@ import type {
   GetResult,
   PutOptions,
   PutResult,
-  RangeEntry,
-  RangeOptions,
-  RangeResult
+  RangeOptions
 } from '../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
@@ -24,7 +22,8 @@ import type {
   MemberInfo,
   MembershipChange
 } from '../../store/api/members.ts'
-import type { RingTools } from './ring-tools.ts'
+import type { ChangesPage, RangePage } from '../../platforms/nodejs/control/list-pages.ts'
+import type { RingTools } from '../../platforms/nodejs/control/ring-tools.ts'
 
 /** Which keys to list. */
 export interface KeyRange {
@@ -32,11 +31,6 @@ export interface KeyRange {
   readonly after?: Uint8Array
   readonly limit?: number
 }
-
-export type ListItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
-export type ListPage<Rest> = Rest & { readonly items: readonly ListItem[] }
-export type RangePage = ListPage<Pick<RangeResult, 'from' | 'isWhole'>>
-export type ChangesPage = ListPage<Omit<ListChanges, 'changes'>>
 
 /** Which items of a list to read. Without a `limit`, all are read. */
 export interface ItemRange extends RangeOptions {

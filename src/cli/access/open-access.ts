@@ -26,8 +26,11 @@ export async function withAccess<Result>(
 
 /** The peer that runs on the folder of --data. */
 export function localAccess(invocation: Invocation, terminal: Terminal): Promise<LocalAccess> {
-  const folder = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
-  return controlClient(folder, { signal: terminal.interrupted })
+  return controlClient(dataFolder(invocation, terminal), { signal: terminal.interrupted })
+}
+
+export function dataFolder(invocation: Invocation, terminal: Terminal): string {
+  return namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
 }
 
 async function openAccess(invocation: Invocation, terminal: Terminal): Promise<Access> {

@@ -2,13 +2,14 @@
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { itemKey } from '../../core/ring/two-part-key.ts'
 import { operateActions, type ActionsOperator, type StuckAction } from '../../entry/actions.ts'
-import type { Access, ListItem } from '../access/access.ts'
+import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
+import type { Access } from '../access/access.ts'
 import { withAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { decodeUtf8, printable, printableJson } from '../terminal/escape.ts'
+import { decodeUtf8, printable, printableJson } from '../../support/escape.ts'
 import { pairs } from '../terminal/table.ts'
 
 const outcomes = {

@@ -1,30 +1,34 @@
 /** `dynamesh backup`: saves what a running peer holds to a file. */
 import { randomUUID } from 'node:crypto'
 import { open, rename, rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { dirname, sep } from 'node:path'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
-import { localAccess } from '../access/open-access.ts'
+import { readLabel } from '../../platforms/nodejs/app/layout.ts'
+import { dataFolder, localAccess } from '../access/open-access.ts'
+import { appSummaryText, type AppSummary } from '../app-backup/summary.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText, type BackupSummary } from '../report/backup-summary.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { namedPath, reason } from '../terminal/named-file.ts'
 
 export const backupCommand: Command = {
   name: 'backup',
-  summary: 'Save what a running peer holds to a file.',
+  summary: 'Save what a running peer or app holds to a file.',
   description: [
     'The peer keeps serving. The file has its copies, deletes and undelivered writes, but no key pair and no secret. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup. With - as FILE, the backup goes to standard output.',
-    'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.'
+    'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.',
+    'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as it is at one moment.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: { ...localFlags, ...commonFlags },
   examples: [
     ['dynamesh backup shop.backup', 'the peer on ./dynamesh-data'],
     ['dynamesh backup shop.backup --data /var/lib/dynamesh', 'another one'],
+    ['dynamesh backup my-app.tar.gz --data data', 'a whole app'],
     ['dynamesh backup - | gzip > shop.backup.gz', 'compressed; restore reads that too']
   ],
   run: async (invocation, terminal) => {
@@ -36,13 +40,23 @@ export const backupCommand: Command = {
       )
     const file = isPiped ? name : namedPath(terminal, name)
     const access = await localAccess(invocation, terminal)
-    const copy: Copy = write => checkBackup(written(access.export(), write), terminal, 'saving')
-    const summary = await (isPiped
-      ? copy(chunk => terminal.printBytes(chunk).catch(unread))
-      : save(file, copy))
+    const folder = dataFolder(invocation, terminal)
+    const label = await readLabel(folder)
+    if (label !== undefined && !isPiped && file.startsWith(folder + sep))
+      throw usageError(`A backup in ${folder} would be lost with it. Name a file elsewhere.`)
+    const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
+      isPiped ? copy(chunk => terminal.printBytes(chunk).catch(unread)) : save(file, copy)
+    const summary = await deliver<BackupSummary | AppSummary>(async write => {
+      if (label === undefined)
+        return checkBackup(written(access.export(), write), terminal, 'saving')
+      const { saveApp } = await import('../app-backup/save.ts')
+      return saveApp({ folder, label, access, terminal }, write)
+    })
     const report = invocation.switch('json')
       ? printableJson({ file, ...summary })
-      : summaryText('saved', file, summary)
+      : 'files' in summary
+        ? appSummaryText('saved', file, summary)
+        : summaryText('saved', file, summary)
     if (isPiped) terminal.note(report)
     else await terminal.print(report)
     return exitCode.ok
@@ -51,9 +65,9 @@ export const backupCommand: Command = {
 
 type Write = (chunk: Uint8Array) => Promise<void>
 /** Passes the peer's backup to `write`, and checks it on the way. */
-type Copy = (write: Write) => Promise<BackupSummary>
+type Copy<Summary> = (write: Write) => Promise<Summary>
 
-async function save(file: string, copy: Copy): Promise<BackupSummary> {
+async function save<Summary>(file: string, copy: Copy<Summary>): Promise<Summary> {
   const partial = `${file}.${randomUUID()}.partial`
   try {
     await using handle = await open(partial, 'wx', 0o600)

@@ -10,7 +10,7 @@ import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { clusterFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
 
 export const browseCommand: Command = {

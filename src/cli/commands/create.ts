@@ -4,7 +4,7 @@ import type { Command } from '../invocation/command.ts'
 import { shellQuoted } from '../invocation/invocation-text.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { printable, printableJson } from '../terminal/escape.ts'
+import { printable, printableJson } from '../../support/escape.ts'
 import { namedPath } from '../terminal/named-file.ts'
 
 export const createCommand: Command = {

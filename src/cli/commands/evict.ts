@@ -2,7 +2,7 @@
 import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { shellQuoted } from '../invocation/invocation-text.ts'
 import { withAccess } from '../access/open-access.ts'

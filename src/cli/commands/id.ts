@@ -7,7 +7,7 @@ import { controlClient } from '../access/control/client.ts'
 import type { Command } from '../invocation/command.ts'
 import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { namedPath } from '../terminal/named-file.ts'
 
 export const idCommand: Command = {

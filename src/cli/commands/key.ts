@@ -9,7 +9,7 @@ import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { namedPath } from '../terminal/named-file.ts'
 
 export const keyCommand: Command = {

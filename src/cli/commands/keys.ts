@@ -5,7 +5,7 @@
 import type { KeyInfo } from '../../store/api/status.ts'
 import type { KeyRange } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
-import { keyText, printableJson } from '../terminal/escape.ts'
+import { keyText, printableJson } from '../../support/escape.ts'
 import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
 import { givenKey, keyFlags } from '../requests/request-options.ts'

@@ -5,7 +5,7 @@ import { accessFlags, commonFlags, listHelp, readFlags } from '../invocation/sha
 import { exitCode } from '../outcome/exit-code.ts'
 import { itemJson, itemLines } from '../report/item-lines.ts'
 import { getOptions, listArgument, typedKey } from '../requests/request-options.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 
 export const listCommand: Command = {
   name: 'list',

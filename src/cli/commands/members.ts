@@ -1,7 +1,7 @@
 /** `dynamesh members`: who is in the cluster, as one peer sees it. */
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'

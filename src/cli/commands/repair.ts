@@ -11,7 +11,7 @@ import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { shortPeer } from '../report/short-peer.ts'
 import { typedKey } from '../requests/request-options.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { bar } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 

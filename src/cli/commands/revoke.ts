@@ -4,7 +4,7 @@ import { withAccess } from '../access/open-access.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 
 export const revokeCommand: Command = {
   name: 'revoke',

@@ -2,7 +2,7 @@
 import type { KeyPlacement, RingInfo } from '../../store/api/status.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
-import { keyText, printableJson } from '../terminal/escape.ts'
+import { keyText, printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
 import { keyArgument, keyFlags } from '../requests/request-options.ts'

@@ -8,7 +8,7 @@ import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
 import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { bytesText } from '../report/bytes-text.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import { pairs } from '../terminal/table.ts'
 

@@ -1,7 +1,7 @@
 /** `dynamesh secret`: generates a cluster secret. */
 import { createSecret } from '../../platforms/secret.ts'
 import type { Command } from '../invocation/command.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { commonFlags } from '../invocation/shared-flags.ts'
 

@@ -1,11 +1,12 @@
 /** `dynamesh status`: how one peer is doing. */
 import { counted } from '../../core/text/counted.ts'
+import type { MemberInfo } from '../../store/api/members.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Access } from '../access/access.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import type { Command } from '../invocation/command.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { linkLines } from '../report/link-lines.ts'
 import { isMoved, MoveLines, movesText } from '../report/move-lines.ts'
@@ -45,11 +46,20 @@ export const statusCommand: Command = {
     const isJson = invocation.switch('json')
     await withAccess(invocation, terminal, async access => {
       if (invocation.switch('watch')) return watch(access, isJson, terminal)
-      const status = await access.status()
+      const status = withWarnings(await access.status(), await access.members())
       return terminal.print(isJson ? printableJson(status, 2) : statusText(status))
     })
     return exitCode.ok
   }
+}
+
+/** A write waits for two servers as soon as there are two. */
+function withWarnings(status: PeerStatus, members: readonly MemberInfo[]): PeerStatus {
+  const servers = members.filter(({ durable, partitionsOwned }) => durable && partitionsOwned > 0)
+  if (servers.length !== 2) return status
+  const warning =
+    'there are two servers, so while either is away, the other may refuse the writes of a back end: add a third'
+  return { ...status, warnings: [...status.warnings, warning] }
 }
 
 /** Shows the moves until they finish or the user interrupts. */

@@ -1,13 +1,13 @@
 /** `dynamesh top`: the keys and clients that cost the ring most. */
 import { topKeysMax } from '../../core/limits.ts'
 import { withAccess } from '../access/open-access.ts'
-import type { TopReport } from '../access/ring-tools.ts'
+import type { TopReport } from '../../platforms/nodejs/control/ring-tools.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { shortPeer } from '../report/short-peer.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { table } from '../terminal/table.ts'
 
 export const topCommand: Command = {

@@ -2,9 +2,9 @@
  * Formats an error for the user: what happened, what is known about a write, and what to do next. A
  * stack trace is for `--verbose` only.
  */
-import { toBase64Url } from '../../core/bytes/bytes.ts'
-import { isStoreError, StoreError, type ErrorCode, type WriteOutcome } from '../../core/errors.ts'
-import { printable } from '../terminal/escape.ts'
+import type { ErrorCode, StoreError, WriteOutcome } from '../../core/errors.ts'
+import { plainDetails } from '../../platforms/nodejs/control/plain-error.ts'
+import { printable } from '../../support/escape.ts'
 import { commandWords } from './command-words.ts'
 import { exitCodeOf } from './exit-code.ts'
 
@@ -28,15 +28,6 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_INTERNAL: 'run it again with --verbose and report what it prints'
 }
 
-/** Any thrown value as an error with a code. */
-export function toStoreError(error: unknown): StoreError {
-  if (isStoreError(error)) return error
-  const message = error instanceof Error ? error.message : String(error)
-  if (error instanceof Error && 'syscall' in error)
-    return new StoreError('ERR_IO', message, { cause: error })
-  return new StoreError('ERR_INTERNAL', `Unexpected: ${message}`, { cause: error })
-}
-
 /** Lines about `error` for standard error. */
 export function failureText(command: string, error: StoreError, isVerbose: boolean): string {
   const lines = [`${command}: ${printable(commandWords(error.message))} [${error.code}]`]
@@ -54,17 +45,6 @@ export function failureText(command: string, error: StoreError, isVerbose: boole
   if (advice !== undefined) lines.push(`  to do    ${advice}`)
   if (isVerbose) lines.push(...stackLines(error))
   return lines.join('\n')
-}
-
-/** An error's details as JSON can hold them: bytes as base64url. */
-export function plainDetails({ details }: StoreError): Readonly<Record<string, unknown>> {
-  const plain = (value: unknown): unknown =>
-    value instanceof Uint8Array
-      ? toBase64Url(value)
-      : Array.isArray(value)
-        ? value.map(plain)
-        : value
-  return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, plain(value)]))
 }
 
 /** The same as one JSON object. */

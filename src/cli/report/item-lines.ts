@@ -3,8 +3,8 @@ import { toBase64Url, toHex } from '../../core/bytes/bytes.ts'
 import { counted } from '../../core/text/counted.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues, type ReadableValue } from '../../store/operations/readable-values.ts'
-import type { ListItem } from '../access/access.ts'
-import { decodeUtf8, keyText, printable } from '../terminal/escape.ts'
+import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
+import { decodeUtf8, keyText, printable } from '../../support/escape.ts'
 
 /**
  * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.

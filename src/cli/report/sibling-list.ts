@@ -5,7 +5,7 @@
 import { toBase64Url } from '../../core/bytes/bytes.ts'
 import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
 import { readableIn } from './item-lines.ts'
-import { keyText, printable } from '../terminal/escape.ts'
+import { keyText, printable } from '../../support/escape.ts'
 import { table } from '../terminal/table.ts'
 import { shortPeer } from './short-peer.ts'
 

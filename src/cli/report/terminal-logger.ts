@@ -3,7 +3,7 @@
  * rest with --verbose. Standard output stays for results.
  */
 import { commandWords } from '../outcome/command-words.ts'
-import { printable, printableJson } from '../terminal/escape.ts'
+import { printable, printableJson } from '../../support/escape.ts'
 import { shortPeer } from './short-peer.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 

@@ -6,7 +6,7 @@ import { counted } from '../../core/text/counted.ts'
 import { concatBytes, toHex } from '../../core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues } from '../../store/operations/readable-values.ts'
-import { decodeUtf8, printableJson, printableLines } from '../terminal/escape.ts'
+import { decodeUtf8, printableJson, printableLines } from '../../support/escape.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 /** Bytes of a binary value shown on a terminal. */

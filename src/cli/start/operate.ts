@@ -3,10 +3,10 @@
  * control socket.
  */
 import type { Peer } from '../../store/api/peer.ts'
-import type { ControlledPeer } from '../access/control/server.ts'
+import type { ControlledPeer } from '../../platforms/nodejs/control/server.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { checkPort, hostAddress } from './listen.ts'
 
@@ -28,7 +28,7 @@ export async function operate(
 ): Promise<ControlledPeer> {
   // Imported late, so that printing the help does not load the store.
   const [{ ringTools }, { metricsServer }] = await Promise.all([
-    import('../access/ring-tools.ts'),
+    import('../../platforms/nodejs/control/ring-tools.ts'),
     import('./metrics-server.ts')
   ])
   const port = invocation.number('metrics-port')

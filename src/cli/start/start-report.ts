@@ -5,7 +5,7 @@
 import process from 'node:process'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
-import { printableJson } from '../terminal/escape.ts'
+import { printableJson } from '../../support/escape.ts'
 import { invocationText, shellQuoted, typedPath } from '../invocation/invocation-text.ts'
 import { dataFolderDefault } from '../invocation/shared-flags.ts'
 import { hasMoves, isMoved, MoveLines, movesText } from '../report/move-lines.ts'

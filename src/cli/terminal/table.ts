@@ -2,7 +2,7 @@
  * Tables of plain text: columns aligned by the width that characters take on a terminal, numbers to
  * the right.
  */
-import { printable } from './escape.ts'
+import { printable } from '../../support/escape.ts'
 
 export interface Column {
   readonly title: string

@@ -4,7 +4,7 @@
  */
 import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
-import { printable, printableLines } from './escape.ts'
+import { printable, printableLines } from '../../support/escape.ts'
 
 export interface Terminal {
   readonly stdin: AsyncIterable<Uint8Array>

@@ -17,6 +17,13 @@ import { rowMigration } from '../../store/disk/row-format.ts'
 
 /** The Node.js platform. */
 export function nodejsPlatform(): ReleasedPlatform {
+  return platformPublishing(addresses => addresses)
+}
+
+/** The same, for a peer that tells others only some of its addresses. */
+export function platformPublishing(
+  published: (addresses: readonly string[]) => readonly string[]
+): ReleasedPlatform {
   rowMigration.provide(() => import('../../store/disk/migration/migration.ts'))
   const clock = systemClock()
   const random = systemRandom()
@@ -39,7 +46,7 @@ export function nodejsPlatform(): ReleasedPlatform {
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
     network: settings =>
-      libp2pNetwork({ ...settings, transports: nodejsTransports, clock, random }),
+      libp2pNetwork({ ...settings, published, transports: nodejsTransports, clock, random }),
     loadMemberCode: async () => memberCode,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),

@@ -1,6 +1,6 @@
 /** Decoders of what applications and operators pass in, and of stored values. */
 import assert from 'node:assert/strict'
-import { decodeFrame, encodeFrame } from '../../../src/cli/access/control/frame.ts'
+import { decodeFrame, encodeFrame } from '../../../src/platforms/nodejs/control/frame.ts'
 import { startCommand } from '../../../src/cli/commands/start.ts'
 import { parseInvocation } from '../../../src/cli/invocation/arguments.ts'
 import { allCommands } from '../../../src/cli/program.ts'

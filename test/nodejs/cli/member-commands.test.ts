@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { controlServer, type ControlServer } from '../../../src/cli/access/control/server.ts'
+import { controlServer, type ControlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import { SmallStore } from './small-store.ts'
 import {

@@ -3,8 +3,8 @@
  * socket.
  */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { controlServer } from '../../../src/cli/access/control/server.ts'
-import { ringTools } from '../../../src/cli/access/ring-tools.ts'
+import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
+import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { runProgram } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
 import { valueBytesMax } from '../../../src/core/limits.ts'

@@ -36,9 +36,9 @@ import {
 } from '../../setup/rude-guest.ts'
 import { addressOf, keyTexts, startPeer } from '../../setup/peers.ts'
 import { nothingEscapes } from './traps.ts'
-import { controlServer } from '../../../src/cli/access/control/server.ts'
+import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
-import { ringTools } from '../../../src/cli/access/ring-tools.ts'
+import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { eventually, until } from '../../setup/until.ts'
 
 nothingEscapes()

@@ -38,6 +38,11 @@ export function functionSections(...modules: readonly Module[]): string {
   )
 }
 
+/** The functions that a module adds to those of `base`, which it exports too. */
+export function ownFunctionSections(module: Module, base: Module): string {
+  return sections(functionsOf([module]).filter(call => !exportsOf(base).has(nameOf(call))))
+}
+
 export function dataTypeSections(): string {
   return sections(functionsOf(['entry/nodejs']).filter(makesDataType))
 }

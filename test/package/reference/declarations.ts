@@ -11,6 +11,7 @@ import { oneLine, paragraphs } from './markdown.ts'
 export const entries = [
   'entry/browser-split',
   'entry/nodejs',
+  'entry/server',
   'entry/react',
   'entry/yjs',
   'entry/yjs-react',

@@ -6,7 +6,12 @@
 import { extname } from 'node:path'
 import { projectFiles, readText } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
-import { dataTypeSections, functionSections, methodSections } from './call-sections.ts'
+import {
+  dataTypeSections,
+  functionSections,
+  methodSections,
+  ownFunctionSections
+} from './call-sections.ts'
 import {
   commandSections,
   commandsTable,
@@ -42,6 +47,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   yjs: () => functionSections('entry/yjs', 'entry/yjs-react'),
   files: () => functionSections('entry/files', 'entry/files-react', 'entry/files-server'),
   session: () => functionSections('entry/session', 'entry/session-react', 'entry/session-server'),
+  server: () => ownFunctionSections('entry/server', 'entry/nodejs'),
   rendered: () => functionSections('entry/rendered'),
   agree: () => functionSections('entry/agree'),
   actions: () => functionSections('entry/actions'),

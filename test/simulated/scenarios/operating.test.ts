@@ -1,6 +1,6 @@
 /** What operators see and do, in a simulated cluster: top, repair, metrics and health. */
 import { describe, expect, test } from 'vitest'
-import { ringTools } from '../../../src/cli/access/ring-tools.ts'
+import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { hotKeysMax } from '../../../src/core/limits.ts'
 import { Monitor } from '../../../src/store/operations/monitor.ts'

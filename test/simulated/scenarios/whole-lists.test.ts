@@ -5,7 +5,7 @@
  * shows every earlier one of that range.
  */
 import { expect, test } from 'vitest'
-import { rangePages } from '../../../src/cli/access/list-pages.ts'
+import { rangePages } from '../../../src/platforms/nodejs/control/list-pages.ts'
 import { httpHandler } from '../../../src/entry/http.ts'
 import { isStoreError, text } from '../../../src/entry/nodejs.ts'
 import type { Entries } from '../../../src/store/api/collections.ts'

@@ -1,11 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  keyText,
-  printable,
-  printableJson,
-  printableLines
-} from '../../../src/cli/terminal/escape.ts'
+import { keyText, printable, printableJson, printableLines } from '../../../src/support/escape.ts'
 import { itemKey } from '../../../src/core/ring/two-part-key.ts'
 import { typedKey } from '../../../src/cli/requests/request-options.ts'
 import {

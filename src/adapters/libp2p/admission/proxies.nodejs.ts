@@ -36,10 +36,14 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
 
 /**
  * Some proxies, such as Azure's Application Gateway, add the client's port: `192.0.2.1:4711` or
- * `[2001:db8::1]:4711`.
+ * `[2001:db8::1]:4711`. One that listens for IPv6 too writes `::ffff:192.0.2.1`, by which all
+ * visitors with IPv4 would count as one network.
  */
 function addressOf(hop: string): string {
-  return hop.trim().replace(/^(?:([\d.]+)|\[(.+)\])(?::\d+)?$/, '$1$2')
+  return hop
+    .trim()
+    .replace(/^(?:([\d.]+)|\[(.+)\])(?::\d+)?$/, '$1$2')
+    .replace(/^::ffff:(?=[\d.]+$)/i, '')
 }
 
 function familyOf(address: string): 'ipv4' | 'ipv6' {

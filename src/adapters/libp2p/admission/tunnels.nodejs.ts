@@ -26,13 +26,12 @@ export class Tunnels {
   /** False for a request that this peer should answer itself. */
   takes(request: IncomingMessage, outer: Duplex, head: Buffer): boolean {
     const [path = '', query] = (request.url ?? '').split('?')
-    const places = this.#addressesOf(new URLSearchParams(query).get('to') ?? '').flatMap(placeOf)
-    if (places.length === 0) return false
-    outer.on('error', () => outer.destroy()).once('close', () => this.#open.delete(outer))
+    const addresses = this.#addressesOf(new URLSearchParams(query).get('to') ?? '')
+    if (addresses.flatMap(placeOf).length === 0) return false
+    outer.once('close', () => this.#open.delete(outer))
     if (this.#open.add(outer).size > tunnelsMax) outer.destroy()
     // The query is left out, so the other peer does not pass the request on again.
-    else
-      void pass(outer, places, Buffer.concat([Buffer.from(headOf(path, request), 'latin1'), head]))
+    else void passOn(outer, addresses, headOf(path, request.rawHeaders, head))
     return true
   }
 
@@ -55,12 +54,20 @@ function placeOf(text: string): readonly Place[] {
   return [{ host, port: Number(port) }]
 }
 
-function headOf(path: string, { rawHeaders }: IncomingMessage): string {
-  return `GET ${path} HTTP/1.1${rawHeaders.map((text, index) => (index % 2 === 0 ? `\r\n${text}: ` : text)).join('')}\r\n\r\n`
+/** The bytes of a request for a WebSocket. `headers` has names and values in turn. */
+export function headOf(path: string, headers: readonly string[], rest: Buffer): Buffer {
+  const lines = headers.map((text, index) => (index % 2 === 0 ? `\r\n${text}: ` : text)).join('')
+  return Buffer.concat([Buffer.from(`GET ${path} HTTP/1.1${lines}\r\n\r\n`, 'latin1'), rest])
 }
 
-async function pass(outer: Duplex, places: readonly Place[], start: Buffer): Promise<void> {
-  for (const place of places) {
+/** Sends `start` to the first of the addresses that answers, and then passes all bytes both ways. */
+export async function passOn(
+  outer: Duplex,
+  addresses: readonly string[],
+  start: Buffer
+): Promise<void> {
+  outer.on('error', () => outer.destroy())
+  for (const place of addresses.flatMap(placeOf)) {
     const inner = outer.destroyed ? undefined : await connected(place)
     if (inner === undefined) continue
     const end = (): void => [inner, outer].forEach(socket => socket.destroy())

@@ -16,8 +16,8 @@ import {
 } from '../../../core/errors.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../core/limits.ts'
-import { encodeFrame, headBytesMax } from './frame.ts'
-import type { Plain } from './plain.ts'
+import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/frame.ts'
+import type { Plain } from '../../../platforms/nodejs/control/plain.ts'
 
 /**
  * An `import` would also load the module's WebSocket client, which is a quarter of the time of a

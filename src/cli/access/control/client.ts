@@ -10,11 +10,16 @@ import type { ImportResult } from '../../../entry/public.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/api/members.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
 import type { RepairProgress } from '../../../store/operations/range-repair.ts'
-import type { TopReport } from '../ring-tools.ts'
+import type { TopReport } from '../../../platforms/nodejs/control/ring-tools.ts'
 import { call, callLines, download, upload, silenceMsDefault, type ControlSocket } from './call.ts'
-import { findEndpoint } from './endpoint.ts'
-import { pagesIn } from './list-lines.ts'
-import { decodeGetResult, parseKeyed, parseResult, type Plain } from './plain.ts'
+import { findEndpoint } from '../../../platforms/nodejs/control/endpoint.ts'
+import { pagesIn } from '../../../platforms/nodejs/control/list-lines.ts'
+import {
+  decodeGetResult,
+  parseKeyed,
+  parseResult,
+  type Plain
+} from '../../../platforms/nodejs/control/plain.ts'
 
 const noBytes = new Uint8Array()
 

@@ -7,15 +7,16 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import process from 'node:process'
 import { once } from 'node:events'
+import { chmod } from 'node:fs/promises'
 import { finished } from 'node:stream/promises'
+import { isMainThread } from 'node:worker_threads'
 import { StoreError } from '../../../core/errors.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { MembershipChange } from '../../../store/api/members.ts'
-import { plainDetails, toStoreError } from '../../outcome/failure.ts'
-import type { ListPage } from '../access.ts'
-import { changesPages, rangePages } from '../list-pages.ts'
-import type { RingTools } from '../ring-tools.ts'
+import { plainDetails, toStoreError } from './plain-error.ts'
+import { changesPages, rangePages, type ListPage } from './list-pages.ts'
+import type { RingTools } from './ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
 import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
 import { pageLines } from './list-lines.ts'
@@ -158,13 +159,17 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
  * is no gap.
  */
 async function listenPrivately(server: Server, path: string): Promise<void> {
-  const umask = process.platform === 'win32' ? undefined : process.umask(0o177)
+  const isWindows = process.platform === 'win32'
+  // The mask counts for the whole process, so it leaves an app all rights to what it makes meanwhile.
+  const umask = isWindows || !isMainThread ? undefined : process.umask(0o077)
   try {
-    server.listen(path)
+    // A worker of `node:cluster` would otherwise let the primary process make the socket.
+    server.listen({ path, exclusive: true })
   } finally {
     if (umask !== undefined) process.umask(umask)
   }
   await once(server, 'listening')
+  if (!isWindows) await chmod(path, 0o600)
 }
 
 async function answer(

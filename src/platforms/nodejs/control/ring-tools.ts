@@ -2,17 +2,17 @@
  * `top` and `repair` through a peer of this process. Their results are JSON, so they pass the
  * control socket as they are.
  */
-import { decodeUtf8 } from '../../core/bytes/codec.ts'
-import { concatBytes } from '../../core/bytes/bytes.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
+import { decodeUtf8 } from '../../../core/bytes/codec.ts'
+import { concatBytes } from '../../../core/bytes/bytes.ts'
+import { partsOf } from '../../../core/ring/two-part-key.ts'
 import {
   repairRange,
   type PartitionRange,
   type RepairProgress
-} from '../../store/operations/range-repair.ts'
-import { topKeys, type TopKeys, type TopOptions } from '../../store/operations/top-keys.ts'
-import type { Peer } from '../../store/api/peer.ts'
-import { keyText, printableJson } from '../terminal/escape.ts'
+} from '../../../store/operations/range-repair.ts'
+import { topKeys, type TopKeys, type TopOptions } from '../../../store/operations/top-keys.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { keyText, printableJson } from '../../../support/escape.ts'
 
 export interface TopReport extends Omit<
   TopKeys,

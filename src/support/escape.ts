@@ -4,8 +4,8 @@
  * right-to-left override) make a key look like another. All that is printed passes through
  * {@link printable}; only raw values that were asked for as bytes do not.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
+import { toHex } from '../core/bytes/bytes.ts'
+import { partsOf } from '../core/ring/two-part-key.ts'
 
 /**
  * Control, format (bidirectional overrides, zero width), lone surrogate, and line or paragraph

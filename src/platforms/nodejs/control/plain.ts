@@ -11,7 +11,7 @@ import type {
   SiblingInfo
 } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
-import { decodeUtf8 } from '../../terminal/escape.ts'
+import { decodeUtf8 } from '../../../support/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
 
 /** A JSON object whose fields are not known yet. */

@@ -8,7 +8,7 @@
  */
 import { concatBytes } from '../../../core/bytes/bytes.ts'
 import { StoreError } from '../../../core/errors.ts'
-import { decodeUtf8 } from '../../terminal/escape.ts'
+import { decodeUtf8 } from '../../../support/escape.ts'
 
 /** Longest head in bytes; a longer one is refused. */
 export const headBytesMax: number = 4 * 1024 * 1024

@@ -3,7 +3,7 @@
  * of the page.
  */
 import { toBase64Url } from '../../../core/bytes/bytes.ts'
-import type { ListItem, ListPage } from '../access.ts'
+import type { ListItem, ListPage } from './list-pages.ts'
 import { bytesField, decodeSiblings, encodeSiblings, type Plain } from './plain.ts'
 
 export function* pageLines(items: readonly ListItem[], rest: object): Iterable<string> {

@@ -2,10 +2,14 @@
  * A list, or its feed, as pages for a command. Large values come a few at a time, so a list of any
  * length can be printed.
  */
-import type { Peer } from '../../store/api/peer.ts'
-import type { ChangesOptions } from '../../store/api/changes.ts'
-import type { RangeOptions } from '../../store/api/requests.ts'
-import type { ChangesPage, RangePage } from './access.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { ChangesOptions, ListChanges } from '../../../store/api/changes.ts'
+import type { RangeEntry, RangeOptions, RangeResult } from '../../../store/api/requests.ts'
+
+export type ListItem = Pick<RangeEntry, 'item' | 'siblings' | 'context'>
+export type ListPage<Rest> = Rest & { readonly items: readonly ListItem[] }
+export type RangePage = ListPage<Pick<RangeResult, 'from' | 'isWhole'>>
+export type ChangesPage = ListPage<Omit<ListChanges, 'changes'>>
 
 const pageItems = 64
 

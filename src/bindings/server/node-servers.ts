@@ -1,0 +1,106 @@
+/** Takes requests and WebSockets from servers of `node:http`, which go on serving everything else. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import { meshPath, peerListPath } from '../session/mesh-paths.ts'
+
+export interface Takers {
+  readonly isOwnPath: (path: string) => boolean
+  readonly request: (request: IncomingMessage, response: ServerResponse) => void
+  readonly webSocket: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+}
+
+const finishedResponses = 'http.server.response.finish'
+
+export class NodeServers {
+  readonly #takers: Takers
+  /** For each server, whether its plain requests are taken too. */
+  readonly #servers = new WeakMap<Server, boolean>()
+  readonly #sockets = new Set<Duplex>()
+  /** The hosts whose answers with the list of peers are on their way out. */
+  readonly #expected = new RecentMap<string, true>(64)
+  #isClosed = false
+
+  constructor(takers: Takers) {
+    this.#takers = takers
+    subscribe(finishedResponses, this.#finished)
+  }
+
+  attach(server: Server): void {
+    this.#takeWebSockets(server)
+    this.#servers.set(server, true)
+  }
+
+  /**
+   * Next.js and SvelteKit give a route neither a WebSocket nor their server. But a peer asks for the
+   * list of peers before each WebSocket, and Node.js tells which server has sent that answer.
+   */
+  expectWebSocket(host: string): void {
+    this.#expected.set(host, true)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    unsubscribe(finishedResponses, this.#finished)
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  readonly #finished = (message: unknown): void => {
+    const { request, server } = message as { request: IncomingMessage; server: Server }
+    const { host = '' } = request.headers
+    if (pathOf(request) === peerListPath && this.#expected.take(host)) this.#takeWebSockets(server)
+  }
+
+  /**
+   * A listener could not keep a request from the other listeners, and that of Next.js or Vite would
+   * answer it too. So this goes before all of them, also before those that are added later.
+   */
+  #takeWebSockets(server: Server): void {
+    if (this.#servers.has(server)) return
+    this.#servers.set(server, false)
+    const [emit, close] = [server.emit.bind(server), server.close.bind(server)]
+    const sockets = new Set<Duplex>()
+    server.emit = (event: string, ...rest: unknown[]): boolean => {
+      if (event !== 'request' && event !== 'upgrade') return emit(event, ...rest)
+      const request = rest[0] as IncomingMessage
+      const path = pathOf(request)
+      if (event === 'upgrade' && path.replace(/\/$/, '') === meshPath)
+        this.#pass(request, rest[1] as Duplex, rest[2] as Buffer, sockets)
+      else if (event === 'request' && this.#servers.get(server) && this.#takers.isOwnPath(path))
+        this.#takers.request(request, rest[1] as ServerResponse)
+      else return emit(event, ...rest)
+      return true
+    }
+    // Node.js tells of an upgrade only if somebody listens.
+    if (!server.listeners('upgrade').includes(refuseIfAlone)) server.on('upgrade', refuseIfAlone)
+    // The server would wait for its WebSockets for ever, and `next start` with it.
+    server.close = callback => {
+      for (const socket of sockets) socket.destroy()
+      return close(callback)
+    }
+  }
+
+  #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {
+    if (this.#isClosed) return refuse(socket, '503 Service Unavailable')
+    for (const sockets of [this.#sockets, ofServer]) {
+      sockets.add(socket)
+      socket.once('close', () => sockets.delete(socket))
+    }
+    this.#takers.webSocket(request, socket, head)
+  }
+}
+
+/** Express and Vite take the path of a mount off the URL, and keep the whole one. */
+function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): string {
+  return (request.originalUrl ?? request.url ?? '').split('?', 1).join()
+}
+
+function refuseIfAlone(this: Server, _request: IncomingMessage, socket: Duplex): void {
+  if (this.listenerCount('upgrade') === 1) refuse(socket, '400 Bad Request')
+}
+
+function refuse(socket: Duplex, status: string): void {
+  socket.on('error', () => socket.destroy())
+  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => socket.destroy())
+}

@@ -1,0 +1,109 @@
+/** The routes below `/mesh`. Those of sessions and of files are their handlers'. */
+import {
+  healthPath,
+  knownData,
+  knownDataHeader,
+  meshPath,
+  peerListPath
+} from '../session/mesh-paths.ts'
+import { sharingHeaders } from '../http/origins.ts'
+import type { Rules } from './rules.ts'
+import type { Settings } from './settings.ts'
+
+export interface RouteParts {
+  readonly settings: Settings
+  readonly peerId: string
+  readonly authority: string
+  readonly takesAllDevices: boolean
+  readonly rules: () => Rules
+  readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
+  readonly expectWebSocket: (host: string) => void
+}
+
+const uncached = { 'cache-control': 'no-store' }
+/** So long the list of peers tells devices that a WebSocket has come without its upgrade. */
+const missedUpgradeMs = 60_000
+
+const isBelow = (path: string, mount: string): boolean =>
+  `${path}/`.startsWith(mount.replace(/\/*$/, '/'))
+
+export class Routes {
+  readonly #parts: RouteParts
+  #missedUpgradeAtMs = -Infinity
+
+  constructor(parts: RouteParts) {
+    this.#parts = parts
+  }
+
+  readonly isOwnPath = (path: string): boolean =>
+    [meshPath, ...Object.values(this.#parts.rules().paths)].some(mount => isBelow(path, mount))
+
+  readonly handle = async (request: Request, extra: unknown): Promise<Response> => {
+    const { pathname } = new URL(request.url)
+    const { sessions, files, paths, origins } = this.#parts.rules()
+    const state = this.#parts.state()
+    const fail = (status: number, code: string, message: string): Response =>
+      Response.json(
+        { error: { code, message } },
+        { status, headers: { ...uncached, ...sharingHeaders(request, origins) } }
+      )
+    if (pathname === healthPath)
+      return new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
+    if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
+    if (pathname === peerListPath) return this.#peerList(request)
+    if (this.#knowsOtherData(request))
+      return fail(
+        503,
+        'ERR_STORE_CLUSTER',
+        'The server has lost the data that this device knows, and has to be restored. Your work stays on this device until then.'
+      )
+    if (isBelow(pathname, paths.files)) return files(request, extra)
+    if (isBelow(pathname, paths.sessions))
+      return this.#withCluster(request, await sessions(request, extra))
+    if (request.headers.has('sec-websocket-key')) this.#missedUpgrade()
+    return fail(
+      404,
+      'ERR_USAGE',
+      `This is no route of dynamesh. Pass it whole URLs below ${meshPath}.`
+    )
+  }
+
+  /** It names this peer and no address, so a device dials the URL that it has asked. */
+  #peerList({ headers, url }: Request): Response {
+    this.#parts.expectWebSocket(headers.get('host') ?? new URL(url).host)
+    const missesUpgrades = performance.now() - this.#missedUpgradeAtMs < missedUpgradeMs
+    return Response.json(
+      { join: [`/p2p/${this.#parts.peerId}`], ...(missesUpgrades && { missesUpgrades }) },
+      { headers: { ...uncached, 'access-control-allow-origin': '*' } }
+    )
+  }
+
+  /** A page need not know the cluster's name. */
+  async #withCluster({ method }: Request, response: Response): Promise<Response> {
+    if (method !== 'GET' || response.status !== 200) return response
+    const account = (await response.json()) as object
+    return Response.json({ ...account, cluster: this.#parts.settings.cluster }, response)
+  }
+
+  #knowsOtherData({ headers }: Request): boolean {
+    const { authority, takesAllDevices, settings } = this.#parts
+    const { cluster, folder, logger } = settings
+    const known = headers.get(knownDataHeader) ?? ''
+    // The data of another cluster is that of another app, which once ran at the same address.
+    const isOfThisApp = known.startsWith(knownData(cluster, ''))
+    if (takesAllDevices || !isOfThisApp || known === knownData(cluster, authority)) return false
+    logger.warn(
+      `A browser says that it has data of this app from before the key in ${folder} was made. It ` +
+        'is kept away, with its unsent work. If the volume is lost, restore a backup. To give the ' +
+        'earlier data up, start once with DYNAMESH_START_ANEW=1.'
+    )
+    return true
+  }
+
+  #missedUpgrade(): void {
+    this.#missedUpgradeAtMs = performance.now()
+    this.#parts.settings.logger.warn(
+      `A request for a WebSocket has come without its upgrade. Let your proxy pass on the headers Upgrade and Connection for ${meshPath}/.`
+    )
+  }
+}

@@ -1,0 +1,135 @@
+/** A back end from its start to its stop: the store, the app's rules, and the routes to both. */
+import type { IncomingMessage, Server } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { StoreError } from '../../core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { pause, realSurroundings } from '../../support/surroundings.ts'
+import { nodejsListener } from '../http/nodejs-listener.ts'
+import type { Signer } from '../session/handler.ts'
+import { NodeServers } from './node-servers.ts'
+import { Routes } from './routes.ts'
+import { startRules, type Rules } from './rules.ts'
+import type { Settings } from './settings.ts'
+import type { AppServer, ServerOptions } from './types.ts'
+
+/** The peer of the app, on its folder. */
+export interface Store {
+  readonly peer: Peer
+  readonly key: string
+  readonly authority: string
+  /** False while the folder may have taken the place of a lost volume. */
+  readonly takesAllDevices: boolean
+  readonly uploads: string
+  isHealthy(): boolean
+  passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
+  close(): Promise<void>
+}
+
+/** The next process of a deploy waits 30 seconds for the folder. */
+const actionsEndMs = 20_000
+
+export class RunningServer {
+  readonly app: AppServer<unknown>
+  readonly #signer: Signer
+  readonly #store: Store
+  readonly #servers: NodeServers
+  #rules: Rules
+  /** Resolves when the actions of all replaced rules have ended. */
+  #earlierActions: Promise<unknown> = Promise.resolve()
+  #stopping: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(signer: Signer, store: Store, settings: Settings, options: ServerOptions<unknown>) {
+    const { peer, authority, takesAllDevices } = store
+    this.#signer = signer
+    this.#store = store
+    this.#rules = startRules(signer, store, options)
+    const rules = (): Rules => this.#rules
+    const { handle, isOwnPath } = new Routes({
+      settings,
+      peerId: peer.peerId,
+      authority,
+      takesAllDevices,
+      rules,
+      state: () => this.#state(),
+      expectWebSocket: host => this.#servers.expectWebSocket(host)
+    })
+    this.#servers = new NodeServers({
+      isOwnPath,
+      request: nodejsListener<IncomingMessage>(handle),
+      webSocket: (...upgrade) => store.passWebSocket(...upgrade)
+    })
+    this.app = {
+      peer,
+      get files() {
+        return rules().files
+      },
+      get actions() {
+        return rules().actions
+      },
+      handle,
+      attach: server => this.#servers.attach(checkedServer(server)),
+      login: (request, extra) => rules().sessions.login(request, extra),
+      renew: user => rules().sessions.renew(user),
+      stop: () => (this.#stopping ??= this.#stop())
+    }
+    this.#stopWithPeer(settings)
+  }
+
+  /** There from the call of `stop` on. */
+  get stopping(): Promise<void> | undefined {
+    return this.#stopping
+  }
+
+  /** If the new rules are refused, the old ones go on. */
+  replaceRules(options: ServerOptions<unknown>): void {
+    const { actions } = this.#rules
+    this.#rules = startRules(this.#signer, this.#store, options)
+    this.#earlierActions = Promise.allSettled([this.#earlierActions, actions?.stop()]).then(
+      () => {}
+    )
+  }
+
+  #state(): 'ok' | 'unhealthy' | 'stopping' | 'stopped' {
+    if (this.#stopping !== undefined) return this.#isStopped ? 'stopped' : 'stopping'
+    return this.#store.isHealthy() ? 'ok' : 'unhealthy'
+  }
+
+  /** Devices stay connected while the actions end, so that they get the answers. */
+  async #stop(): Promise<void> {
+    const ended = new AbortController()
+    const ending = Promise.allSettled([this.#earlierActions, this.#rules.actions?.stop()])
+    void ending.then(() => ended.abort())
+    await pause(realSurroundings, actionsEndMs, ended.signal)
+    this.#isStopped = true
+    try {
+      await this.#store.close()
+    } finally {
+      this.#servers.close()
+    }
+  }
+
+  #stopWithPeer({ folder, logger }: Settings): void {
+    const { peer } = this.#store
+    // The peer would go on with an empty store, and tell devices that their lists are empty.
+    peer.addEventListener('storage:lost', ({ detail }) => {
+      if (detail.code !== 'ERR_STORE_EVICTED') return
+      logger.warn(`${folder} was deleted or unmounted. Mount it or restore it, and start again.`)
+      peer.stop().catch(() => undefined)
+    })
+    peer.stopped().subscribe(reason => {
+      if (reason === undefined || this.#stopping !== undefined) return
+      if (reason.code !== 'ERR_CLOSED') logger.warn(`The store has stopped: ${reason.message}`)
+      this.app.stop().catch(() => undefined)
+    })
+  }
+}
+
+function checkedServer(server: Server): Server {
+  if (typeof (Object(server) as Partial<Server>).close === 'function' && 'listeners' in server)
+    return server
+  throw new StoreError(
+    'ERR_USAGE',
+    'attach takes a server of node:http, such as the result of app.listen() in Express, app.server in Fastify, or serve(app) in Hono.'
+  )
+}

@@ -1,0 +1,98 @@
+/** Checks the options of `startServer`, and fills them in from the environment. */
+import { resolve } from 'node:path'
+import process from 'node:process'
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import { printable } from '../../support/escape.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import type { ServerOptions } from './types.ts'
+
+type Logger = NonNullable<PeerOptions['logger']>
+
+/** What cannot change while the server runs. */
+export interface Settings {
+  readonly folder: string
+  readonly cluster: string
+  readonly key: string | undefined
+  readonly earlierAuthorities: readonly string[]
+  readonly join: readonly string[]
+  readonly proxies: readonly string[]
+  readonly startAnew: boolean
+  readonly folderWaitMs: number
+  readonly logger: Logger
+  readonly peer: Partial<PeerOptions>
+}
+
+const functions = ['login', 'actions', 'onError']
+/** Each group of options, with those that it may not have because this call sets them. */
+const groups = {
+  files: ['login', 'origins', 'onError'],
+  session: ['login', 'origins', 'onError', 'peer', 'key'],
+  peer: ['cluster', 'storage', 'join', 'proxies', 'ticket']
+}
+const others = ['cluster', 'data', 'origins', 'key', 'join', 'proxies', 'startAnew', 'folderWaitMs']
+const addressesMax = 256
+
+/** Throws `ERR_OPTIONS` with all problems. */
+export function settingsOf(options: ServerOptions<never>): Settings {
+  const names = [...functions, ...Object.keys(groups), ...others]
+  const reader = new OptionReader('startServer options', options, names)
+  const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
+  const [cluster = '', data = ''] = ['cluster', 'data'].map(name =>
+    reader.text(name, '', name === 'data' ? 4096 : 64, reader.get(name) ?? '')
+  )
+  for (const name of functions)
+    if (typeof reader.get(name) !== 'function' && (name === 'login' || reader.names.includes(name)))
+      problem(`${name} must be a function`)
+  for (const [name, taken] of Object.entries(groups)) {
+    const group = reader.get(name) ?? {}
+    if (typeof group !== 'object') problem(`${name} must be an object`)
+    else
+      for (const option of taken.filter(one => one in group))
+        problem(`${name}.${option} is set by startServer`)
+  }
+  const settings = {
+    cluster,
+    key: reader.get('key') === undefined ? variable('KEY') : reader.text('key', '', 4096),
+    join: reader.texts('join', listIn(variable('JOIN')), addressesMax),
+    proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
+    startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
+    folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
+  }
+  reader.finish()
+  const { peer = {} } = options
+  return {
+    ...settings,
+    peer,
+    folder: resolve(data),
+    earlierAuthorities: [peer.authority ?? []].flat(),
+    logger: peer.logger ?? consoleLogger()
+  }
+}
+
+/** A template for a container leaves a variable empty where it is not used. */
+function variable(name: string): string | undefined {
+  const value = process.env[`DYNAMESH_${name}`]?.trim()
+  return value === '' ? undefined : value
+}
+
+const listIn = (text = ''): readonly string[] => text.split(/[,\s]+/).filter(part => part !== '')
+
+function isSet(name: string): boolean {
+  const value = variable(name) ?? '0'
+  if (/^(1|true|0|false)$/.test(value)) return value === '1' || value === 'true'
+  throw new StoreError('ERR_OPTIONS', `The variable DYNAMESH_${name} must be 1 or 0.`)
+}
+
+/** A peer repeats a warning at each new attempt. */
+function consoleLogger(): Logger {
+  const told = new RecentMap<string, true>(256)
+  const warn: Logger['warn'] = (message, details) => {
+    const text = printable(`dynamesh: ${message} ${JSON.stringify(details) ?? ''}`).trimEnd()
+    // oxlint-disable-next-line no-console -- This is the app server's log.
+    if (told.get(text) === undefined) console.warn(text)
+    told.set(text, true)
+  }
+  return { debug: () => {}, info: () => {}, warn }
+}

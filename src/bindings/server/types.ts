@@ -1,0 +1,121 @@
+/** The public types of `startServer`. */
+/// <reference types="node" preserve="true" />
+import type { Server } from 'node:http'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { ActionDefinitions } from '../actions/definition.ts'
+import type { ActionServer } from '../actions/types.ts'
+import type { FilesHandler } from '../files/server/handler.ts'
+import type { FilesHandlerOptions } from '../files/server/options.ts'
+import type { HttpLogin } from '../http/options.ts'
+import type { SessionHandlerOptions } from '../session/handler.ts'
+
+type Shared = 'login' | 'origins' | 'onError'
+
+/** The options of `startServer`. */
+export interface ServerOptions<Extra = void> {
+  /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
+  readonly cluster: string
+  /** The folder for the store, the key and the uploads. It is made if it is missing. */
+  readonly data: string
+  /**
+   * Your own login. It gives `{ user, grants }` for a request, and any falsy result if nobody is
+   * logged in. It must not read the request's body.
+   */
+  readonly login: SessionHandlerOptions<Extra>['login']
+  /** Gives the actions that this server decides, by name. @default none */
+  readonly actions?: ((peer: Peer) => ActionDefinitions) | undefined
+  /**
+   * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
+   * @default the folder `uploads` in `data`, at `/mesh/files`
+   */
+  readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
+  /** The options `lifetimeMs` and `path` of `sessionHandler`. @default an hour, at `/mesh/session` */
+  readonly session?: Pick<SessionHandlerOptions, 'lifetimeMs' | 'path'> | undefined
+  /** Other sites whose pages may send requests, such as `'https://app.example'`. @default none */
+  readonly origins?: readonly string[] | undefined
+  /**
+   * Gets the error of each request that is answered with 500, and each failure of an action.
+   * @default they are written to the console
+   */
+  readonly onError?: ((error: unknown) => void) | undefined
+  /**
+   * Whoever has this key can read and write everything.
+   * @default the variable `DYNAMESH_KEY`, or else the file `key` in `data`, which the first start makes
+   */
+  readonly key?: string | undefined
+  /**
+   * The URLs of servers that have the app's data. If `data` has no store, this app server then
+   * stores nothing itself.
+   * @default the variable `DYNAMESH_JOIN`, with commas between them
+   */
+  readonly join?: readonly string[] | undefined
+  /**
+   * The addresses or networks of your proxies on other machines, whose `X-Forwarded-For` is
+   * believed. A proxy on this machine is always believed.
+   * @default the variable `DYNAMESH_PROXIES`, with commas between them
+   */
+  readonly proxies?: readonly string[] | undefined
+  /**
+   * True says that an empty folder or a new key is meant, and is no lost volume. The server then
+   * starts, and from now on takes the devices that know other data.
+   * @default true if the variable `DYNAMESH_START_ANEW` is 1
+   */
+  readonly startAnew?: boolean | undefined
+  /** How long the start waits for a folder that another process still uses. @default 30,000 */
+  readonly folderWaitMs?: number | undefined
+  /**
+   * Further options of `createPeer`. Its `authority` names keys that are being replaced.
+   * @default warnings go to the console
+   */
+  readonly peer?:
+    | Omit<PeerOptions, 'cluster' | 'storage' | 'join' | 'proxies' | 'ticket' | 'secret' | 'open'>
+    | undefined
+}
+
+/** The back end of an app. Its functions need no `this`. */
+export interface AppServer<Extra = void> {
+  /** Reads and writes all data of the app, as in `peer.collection(...)`. */
+  readonly peer: Peer
+  /** Has `list`, `copy`, `delete` and `deleteGroup` for the files of the app. */
+  readonly files: FilesHandler<Extra>
+  /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */
+  readonly actions: ActionServer | undefined
+  /**
+   * Answers all requests below `/mesh` on a server of `node:http` or `node:https`, before its own
+   * listeners see them, and takes the WebSockets there. `login` gets the request of Node.js as its
+   * second argument.
+   *
+   * @example mesh.attach(createServer().listen(3000))
+   */
+  attach(this: void, server: Server): void
+  /**
+   * Answers a request below `/mesh`, and never rejects. Use it in place of `attach` where a
+   * framework owns the server. That server then passes on the WebSockets by itself. `extra` goes to
+   * `login`.
+   *
+   * @example const response = await mesh.handle(new Request('http://localhost/mesh/health'))
+   */
+  handle(this: void, request: Request, extra: Extra): Promise<Response>
+  /**
+   * Says who is logged in, for `renderedEntries`. Unlike your own `login`, it refuses a user who has
+   * signed out offline.
+   *
+   * @example const login = await mesh.login(new Request('http://localhost/'))
+   */
+  login(this: void, request: Request, extra: Extra): Promise<HttpLogin | undefined>
+  /**
+   * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
+   * changed the user's grants, or ended the user's login. If it rejects, call it again.
+   *
+   * @example await mesh.renew('ada')
+   */
+  renew(this: void, user: string): Promise<void>
+  /**
+   * Lets running actions end, for up to 20 seconds. Then it closes the WebSockets, and frees the
+   * folder. Your own HTTP server stays open, and `/mesh` answers 503.
+   *
+   * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))
+   */
+  stop(this: void): Promise<void>
+}

@@ -1,0 +1,108 @@
+/**
+ * The folder of a running app as a `.tar.gz`: its label, the store's backup, its own files, and the
+ * uploads. They are read in this order, so the backup has the account and the photo of every entry.
+ */
+import { createWriteStream } from 'node:fs'
+import { mkdtemp, open, readdir, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import { createTarPacker } from 'modern-tar'
+import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
+import { StoreError } from '../../core/errors.ts'
+import { appNames, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
+import type { LocalAccess } from '../access/access.ts'
+import { checkBackup } from '../report/backup-summary.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { isDatabase, isPartOfDatabase, snapshotOf } from './sqlite.ts'
+import { hasKey, type AppSummary } from './summary.ts'
+
+export interface Saving {
+  readonly folder: string
+  readonly label: AppLabel
+  readonly access: LocalAccess
+  readonly terminal: Terminal
+}
+
+type Write = (chunk: Uint8Array) => Promise<void>
+/** Resolves to false if the file has been deleted meanwhile. */
+type Add = (name: string, file: string) => Promise<boolean>
+
+/** The store is saved by its peer. The others belong to the running process, or to unfinished work. */
+const leftOut =
+  /^(server|server\.backup|app\.json|control\.path|lost\+found|uploads\/\.(drafts|parts))$|\.partial$/
+
+export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
+  const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
+  const { readable, controller } = createTarPacker()
+  // Photos do not shrink, so the quickest level is enough. Gzip's checksum finds any damage.
+  const writing = pipeline(readable, createGzip({ level: 1 }), async chunks => {
+    for await (const chunk of chunks) await write(chunk as Uint8Array)
+  })
+  const add: Add = async (name, file) => {
+    if (saving.terminal.interrupted.aborted)
+      throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
+    await using handle = await unlessMissing(open(file))
+    if (handle === undefined) return false
+    const { size, mtime } = await handle.stat()
+    const entry = controller.add({ name, size, mtime, mode: 0o600 }).getWriter()
+    // A log may grow while it is read.
+    const parts = size === 0 ? [] : handle.createReadStream({ end: size - 1, autoClose: false })
+    for await (const part of parts) await entry.write(part as Uint8Array)
+    await entry.close()
+    return true
+  }
+  const packing = addAll(saving, scratch, add)
+  void packing.then(
+    () => controller.finalize(),
+    (error: unknown) => controller.error(error)
+  )
+  try {
+    await writing
+    return await packing
+  } finally {
+    saving.terminal.redraw('')
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSummary> {
+  const { folder, label, terminal } = saving
+  const takenAt = new Date().toISOString()
+  await add(appNames.label, join(folder, appNames.label))
+  const copies = await addStore(saving, join(scratch, 'store'), add)
+  let files = 0
+  for await (const name of filesIn(folder, '')) {
+    const file = join(folder, name)
+    // A user may upload a database too, and that is only bytes.
+    const isOwn = !name.startsWith(`${appNames.uploads}/`)
+    if (isOwn && (await isPartOfDatabase(file))) continue
+    const source = isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch) : file
+    if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
+  }
+  return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }
+}
+
+/** An archive needs each size first. Gives `undefined` for an app server that stores nothing. */
+async function addStore(saving: Saving, file: string, add: Add): Promise<number | undefined> {
+  const { access, terminal } = saving
+  if (!(await access.status()).storage.persistent) return undefined
+  await pipeline(access.export(), createWriteStream(file, { mode: 0o600 }))
+  await using handle = await open(file)
+  const { copies } = await checkBackup(handle.createReadStream(), terminal, 'saving')
+  await add(appNames.restored, file)
+  return copies
+}
+
+/** Links are followed, since the uploads may be on another disk. */
+async function* filesIn(root: string, parent: string): AsyncGenerator<string> {
+  const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
+  const isLast = (name: string): number => Number(parent + name === appNames.uploads)
+  for (const name of names.sort((one, other) => isLast(one) - isLast(other))) {
+    const path = parent + name
+    const found = leftOut.test(path) ? undefined : await unlessMissing(stat(join(root, path)))
+    if (found?.isDirectory() === true) yield* filesIn(root, `${path}/`)
+    else if (found?.isFile() === true) yield path
+  }
+}

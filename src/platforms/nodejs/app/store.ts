@@ -1,0 +1,159 @@
+/** The peer of an app: an operator on the app's folder, which the commands of this machine reach. */
+import { createReadStream } from 'node:fs'
+import { chmod, rm } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
+import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import { setTimeout as pause } from 'node:timers/promises'
+import { filesystemError } from '../../../adapters/filesystem/filesystem-error.ts'
+import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { isStoreError, StoreError } from '../../../core/errors.ts'
+import type { Logger } from '../../../ports/logger.ts'
+import type { PeerOptions } from '../../../store/api/options.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { Monitor } from '../../../store/operations/monitor.ts'
+import { PublicPeer } from '../../../store/peer.ts'
+import { startPeer } from '../../../store/service/start.ts'
+import { issueTicket } from '../authority.ts'
+import { ringTools } from '../control/ring-tools.ts'
+import { controlServer } from '../control/server.ts'
+import { platformPublishing } from '../platform.ts'
+import { openAppFolder, type AppFolder, type FolderSettings } from './folder.ts'
+import { appNames } from './layout.ts'
+import { passWebSocket } from './web-sockets.ts'
+
+export interface StoreSettings extends FolderSettings {
+  readonly proxies: readonly string[]
+  readonly folderWaitMs: number
+  readonly logger: Logger
+  readonly peer: Partial<PeerOptions>
+}
+
+export interface AppStore extends Pick<AppFolder, 'key' | 'authority' | 'takesAllDevices'> {
+  readonly peer: Peer
+  readonly uploads: string
+  isHealthy(): boolean
+  passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
+  close(): Promise<void>
+}
+
+/** Where the peer takes the WebSockets of the app's port. */
+const inner = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
+const lockedRetryMs = 200
+
+export function openAppStore(settings: StoreSettings): Promise<AppStore> {
+  return open(settings).catch((error: unknown) => {
+    throw filesystemError(error, 'open', settings.folder)
+  })
+}
+
+async function open(settings: StoreSettings): Promise<AppStore> {
+  const { folder, logger } = settings
+  const opened = await openAppFolder(settings)
+  const { key, authority, stores, restored } = opened
+  if (opened.isKeyNew)
+    logger.warn(
+      `${folder} had no key, so this is a new app with a new key. If the app has run before, its ` +
+        'volume is lost or not mounted: stop it, and mount the volume or restore a backup.'
+    )
+  let innerAddresses: readonly string[] = []
+  // A device that learned the inner port would dial it on its own machine.
+  const platform = platformPublishing(addresses => {
+    innerAddresses = addresses.filter(address => inner.form.test(address))
+    return addresses.filter(address => !inner.form.test(address))
+  })
+  const peer = await onceFree(
+    settings,
+    async () => new PublicPeer(await startPeer(platform, peerOptions(settings, opened)))
+  )
+  try {
+    // The store has the peer's private key, and all users' data.
+    if (stores) await chmod(join(folder, appNames.store), 0o700).catch(() => undefined)
+    if (restored !== undefined) await takeIn(peer, restored, settings)
+    await opened.writeLabel()
+    const control = await controlServer(Object.assign(peer, ringTools(peer)), folder)
+    const monitor = new Monitor(peer)
+    return {
+      peer,
+      key,
+      authority,
+      takesAllDevices: opened.takesAllDevices,
+      uploads: join(folder, appNames.uploads),
+      isHealthy: () => monitor.health().healthy,
+      passWebSocket: (...upgrade) =>
+        void passWebSocket(...upgrade, stores ? innerAddresses : gatewaysOf(peer)),
+      close: () => control.close(() => (stores ? peer.stop() : leave(peer)))
+    }
+  } catch (error) {
+    await peer.stop()
+    throw error
+  }
+}
+
+function peerOptions(settings: StoreSettings, { key, authority, stores }: AppFolder): PeerOptions {
+  const { cluster, peer, logger } = settings
+  // The first app server publishes no address, so it has to be able to dial every other one.
+  const role = stores
+    ? {
+        storage: join(settings.folder, appNames.store),
+        listen: [inner.listen, ...(peer.listen ?? [])]
+      }
+    : { storage: 'memory', weight: 0, listen: peer.listen ?? ['/ip4/0.0.0.0/tcp/0'] }
+  return {
+    ...peer,
+    ...role,
+    cluster,
+    logger,
+    join: settings.join,
+    proxies: ['127.0.0.1', '::1', ...settings.proxies],
+    authority: [authority, ...settings.earlierAuthorities],
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+  }
+}
+
+/** A deploy starts the new process before the old one has ended. */
+async function onceFree(settings: StoreSettings, start: () => Promise<Peer>): Promise<Peer> {
+  const { folder, folderWaitMs, logger } = settings
+  const endMs = performance.now() + folderWaitMs
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await start()
+    } catch (cause) {
+      if (!isStoreError(cause) || cause.code !== 'ERR_STORE_LOCKED') throw cause
+      if (performance.now() >= endMs) throw inUseError(folder, cause)
+    }
+    if (attempt === 0) logger.warn(`Another process uses ${folder}. Waiting until it has ended.`)
+    await pause(lockedRetryMs)
+  }
+}
+
+const inUseError = (folder: string, cause: StoreError): StoreError =>
+  new StoreError(
+    'ERR_STORE_LOCKED',
+    `Another process still uses ${folder}. One process runs on a folder, so stop the other one, ` +
+      'and give a process manager such as PM2 a single instance. A second app server needs a ' +
+      'folder of its own and DYNAMESH_JOIN.',
+    { cause, details: { location: folder } }
+  )
+
+/** No device is served meanwhile. The file goes last, so a start that is cut off is repeated. */
+async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
+  // Other servers have gone on, and an old backup must not bring back what they have deleted.
+  const stale = settings.join.length > 0 ? 'skip' : 'restore'
+  await peer.import(createReadStream(file), { stale })
+  await rm(file)
+  await syncFolder(settings.folder)
+}
+
+/** Only a server that stores can be the gateway of a device. One is drawn for each connection. */
+function gatewaysOf(peer: Peer): readonly string[] {
+  const servers = peer
+    .members()
+    .filter(({ durable, reachability }) => durable && reachability === 'reachable')
+  const first = Math.floor(Math.random() * servers.length)
+  return [...servers.slice(first), ...servers.slice(0, first)].flatMap(server => server.addresses)
+}
+
+/** Each start is another member. If the servers cannot be told, they evict this one in time. */
+const leave = (peer: Peer): Promise<void> =>
+  peer.leave({ signal: AbortSignal.timeout(5000) }).catch(() => peer.stop())

@@ -1,0 +1,147 @@
+/** The folder of an app: in use, unwritable, with a wrong key, or lost. */
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/server.ts'
+import { errorOf, pullFolder, temporaryFolder } from '../../setup/peers.ts'
+import { until } from '../../setup/until.ts'
+import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
+import { delivered, listening, smallRing } from './app.ts'
+
+/** What the starter of 0.4.0 runs in development. */
+async function earlierServer(data: string) {
+  const key = createKey()
+  await writeFile(join(data, 'key'), key)
+  const peer = await createPeer({
+    ...smallRing,
+    cluster,
+    storage: join(data, 'server'),
+    listen: ['/ip4/127.0.0.1/tcp/0/ws'],
+    authority: authorityOf(key),
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+  })
+  onTestFinished(() => peer.stop())
+  return peer
+}
+
+test('the first start makes a private key, and says so without showing it', async () => {
+  const { data, warnings } = await backEnd()
+  expect(warnings).toEqual([expect.stringMatching(/new key.*volume is lost/)])
+  expect(warnings.join()).not.toContain(await readFile(join(data, 'key'), 'utf8'))
+  for (const name of ['key', 'server', 'control.sock'])
+    expect((await stat(join(data, name))).mode & 0o077, name).toBe(0)
+})
+
+test('a start waits for a folder that is in use, for a bounded time', async () => {
+  const data = await temporaryFolder()
+  const old = await earlierServer(data)
+  await addOne(old)
+  expect(await errorOf(() => backEnd({ data, folderWaitMs: 1 }))).toMatchObject({
+    code: 'ERR_STORE_LOCKED',
+    message: expect.stringContaining('PM2')
+  })
+
+  const logger = { debug() {}, info() {}, warn: () => void old.stop() }
+  const { mesh } = await backEnd({ data, peer: { logger } })
+  expect(await countOf(mesh.peer)).toBe(1)
+})
+
+test('a folder that cannot be written is named', async () => {
+  const file = join(await temporaryFolder(), 'file')
+  await writeFile(file, '')
+  expect(await errorOf(() => backEnd({ data: join(file, 'data') }))).toMatchObject({
+    code: 'ERR_IO',
+    message: expect.stringMatching(/file.data.*permissions/)
+  })
+})
+
+test('a missing key, another key and a missing store are refused, and nothing is lost', async () => {
+  const { mesh, data } = await backEnd()
+  await addOne(mesh.peer)
+  await mesh.stop()
+  const key = await readFile(join(data, 'key'), 'utf8')
+  const refusal = async (options = {}) =>
+    (await errorOf(() => backEnd({ data, ...options }))).message
+
+  expect(await refusal({ key: createKey() })).toMatch(/another key/)
+  expect(await refusal({ cluster: 'other' })).toMatch(/belongs to the cluster "shop"/)
+  await rm(join(data, 'key'))
+  expect(await refusal()).toMatch(/key is missing/)
+  await rename(join(data, 'server'), join(data, 'moved'))
+  expect(await refusal({ key })).toMatch(/has no store.*dynamesh restore/)
+  await rename(join(data, 'moved'), join(data, 'server'))
+
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('DYNAMESH_KEY', `${key}\n`)
+  expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(1)
+})
+
+test('a given key starts no empty folder, unless the app is said to be new', async () => {
+  const [data, key] = [await temporaryFolder(), createKey()]
+  expect((await errorOf(() => backEnd({ data, key }))).message).toMatch(/DYNAMESH_START_ANEW=1/)
+  await (await backEnd({ data, key, startAnew: true })).mesh.stop()
+  await backEnd({ data, key })
+  expect(await readdir(data)).not.toContain('key')
+})
+
+/** Ada has synced the count 1, and then the volume is gone, and the app runs on an empty one. */
+async function afterLoss() {
+  const [first, { server, url }] = [await backEnd(), await listening()]
+  first.mesh.attach(server)
+  const open = await browserAt(url)
+  const before = await open()
+  await addOne(before.peer)
+  await delivered(before)
+  await Promise.all([first.mesh.stop(), before.close()])
+  // The accounts are gone too.
+  const empty = await backEnd({ login: () => undefined })
+  empty.mesh.attach(server)
+
+  const session = await open()
+  await countsOf(session.peer).put('b', 5, { until: 'saved here' })
+  await session.files.add('photos', new Blob(['a photo']))
+  await until(() => empty.warnings.some(text => text.includes('restore a backup. To give')))
+  await expect(session.peer.renewTicket()).rejects.toThrow(/has lost the data/)
+  return { first, empty, server, session, open }
+}
+
+test('after a lost volume, a device keeps its data and its work until the volume is back', async () => {
+  const { first, empty, server, session } = await afterLoss()
+  expect(session.login().snapshot()).toBe('active')
+  expect(session.problems().snapshot()).toEqual([])
+  expect((await countsOf(session.peer).get('a', { r: 1, timeoutMs: 100 }))?.value).toBe(1)
+  expect(await countOf(empty.mesh.peer, 'b')).toBeUndefined()
+
+  await empty.mesh.stop()
+  const { mesh } = await backEnd({ data: first.data })
+  mesh.attach(server)
+  await delivered(session)
+  expect([await countOf(mesh.peer, 'a'), await countOf(mesh.peer, 'b')]).toEqual([1, 5])
+  expect((await mesh.files.list('photos')).files).toHaveLength(1)
+})
+
+test('once the earlier data is given up, devices bring their unsent work', async () => {
+  const { empty, server, session, open } = await afterLoss()
+  await Promise.all([empty.mesh.stop(), session.close()])
+  await (await backEnd({ data: empty.data, startAnew: true })).mesh.stop()
+  const { mesh } = await backEnd({ data: empty.data })
+  mesh.attach(server)
+
+  await delivered(await open())
+  expect(await countOf(mesh.peer, 'b')).toBe(5)
+})
+
+test('a folder that goes while the app runs stops it, and no empty store takes its place', async () => {
+  const { mesh, data, warnings } = await backEnd()
+  pullFolder(data)
+  await mkdir(data)
+  await addOne(mesh.peer).catch(() => {})
+  await until(() => mesh.peer.stopped().snapshot())
+  await mesh.stop()
+
+  expect(warnings.join()).toMatch(/deleted or unmounted/)
+  expect((await mesh.handle(new Request('http://app.test/mesh/health'), undefined)).status).toBe(
+    503
+  )
+  expect(await readdir(data)).toEqual([])
+})

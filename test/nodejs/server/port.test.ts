@@ -1,0 +1,93 @@
+/** The app's port: who gets its WebSockets, and what a stranger gets there. */
+import { once } from 'node:events'
+import { createServer, request, type IncomingMessage } from 'node:http'
+import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
+import { expect, onTestFinished, test } from 'vitest'
+import { WebSocket, WebSocketServer } from 'ws'
+import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.nodejs.ts'
+import { nodejsListener } from '../../../src/entry/http.ts'
+import { passWebSocket } from '../../../src/platforms/nodejs/app/web-sockets.ts'
+import { errorOf } from '../../setup/peers.ts'
+import { addOne, backEnd, browserAt, countOf, delivered, listening } from './app.ts'
+
+test('a server that only has the handler passes on the WebSockets, and can still close', async () => {
+  const { mesh } = await backEnd()
+  const { server, url } = await listening(createServer(nodejsListener(mesh.handle)))
+  const session = await (await browserAt(url))()
+  await addOne(session.peer)
+  await delivered(session)
+  expect(await countOf(mesh.peer)).toBe(1)
+
+  const closed = once(server.close(), 'close')
+  server.closeAllConnections()
+  await closed
+})
+
+test("the app's own WebSockets go on, and without any, others are refused", async () => {
+  const [{ mesh }, { server, port }] = [await backEnd(), await listening()]
+  mesh.attach(server)
+  const [refusal] = await once(new WebSocket(`ws://127.0.0.1:${port}/chat`), 'error')
+  expect(String(refusal)).toContain('400')
+
+  const paths: unknown[] = []
+  new WebSocketServer({ server }).on('connection', (_socket, { url }) => paths.push(url))
+  for (const path of ['/mesh/', '/chat']) {
+    const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`)
+    await once(socket, 'open')
+    socket.terminate()
+  }
+  expect(paths).toEqual(['/chat'])
+})
+
+test('a stranger who sends rubbish is cut off, and one who leaves harms nobody', async () => {
+  const [{ mesh }, { server, port, url }] = [await backEnd(), await listening()]
+  mesh.attach(server)
+  const head = 'GET /mesh/ HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n'
+  const leaving = connect(port, '127.0.0.1')
+  leaving.write(head, () => leaving.resetAndDestroy())
+  const socket = new WebSocket(`ws://127.0.0.1:${port}/mesh/`).on('error', () => {})
+  await once(socket, 'open')
+  socket.send(Buffer.alloc(1_000_000, 255))
+  await new Promise(resolve => socket.once('close', resolve))
+
+  expect(await (await fetch(`${url}/mesh/dynamesh.json`)).json()).toEqual({
+    join: [`/p2p/${mesh.peer.peerId}`]
+  })
+})
+
+test('a proxy that drops the upgrade is told to the log and to devices', async () => {
+  const [{ mesh, warnings }, { server, url }] = [await backEnd(), await listening()]
+  mesh.attach(server)
+  const asking = request(`${url}/mesh/`, { headers: { 'sec-websocket-key': 'a' } }).end()
+  const [answer] = (await once(asking, 'response')) as [IncomingMessage]
+  expect(answer.resume().statusCode).toBe(404)
+  expect(warnings.join()).toMatch(/Upgrade and Connection/)
+  expect(await (await fetch(`${url}/mesh/dynamesh.json`)).json()).toHaveProperty('missesUpgrades')
+})
+
+test.each([
+  ['a visitor', '192.0.2.1', undefined, '192.0.2.1'],
+  ['a visitor who claims an address', '192.0.2.1', '198.51.100.7', '192.0.2.1'],
+  ['a visitor with a very long claim', '::ffff:192.0.2.1', '1.1.1.1,'.repeat(3000), '192.0.2.1'],
+  ['a visitor behind a local proxy', '127.0.0.1', '198.51.100.7, 192.0.2.1', '192.0.2.1']
+])('the limits for strangers count %s truly', async (_, remoteAddress, claim, counted) => {
+  const inner = createTcpServer().listen(0, '127.0.0.1')
+  onTestFinished(() => void inner.close())
+  await once(inner, 'listening')
+  const address = `/ip4/127.0.0.1/tcp/${(inner.address() as AddressInfo).port}/ws`
+  const headers = { 'x-forwarded-for': claim, cookie: 'login=secret' }
+  const visitor = { url: '/mesh/', headers, socket: { remoteAddress } } as never
+  void passWebSocket(visitor, new PassThrough(), Buffer.alloc(0), [address])
+
+  const [socket] = (await once(inner, 'connection')) as [Socket]
+  const [firstBytes] = (await once(socket, 'data')) as [Buffer]
+  socket.destroy()
+  expect(clientsBehind(['127.0.0.1'])('127.0.0.1', firstBytes)?.address).toBe(counted)
+  expect(String(firstBytes)).not.toContain('secret')
+})
+
+test('attach says what it takes', async () => {
+  const { mesh } = await backEnd()
+  expect((await errorOf(() => mesh.attach((() => {}) as never))).message).toMatch(/app\.listen/)
+})
