@@ -23,6 +23,11 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'that has begun its handshake outlasts any number of silent sockets'
     ],
     [
+      'cannot claim another address on the port of an app',
+      'nodejs/server/port.test.ts',
+      'the limits for strangers count %s truly'
+    ],
+    [
       'cannot reach a cluster without a secret through a proxy that shows itself',
       'nodejs/adapters/network-without-secret.test.ts',
       'a peer that comes by a proxy reads a value only where the cluster has a secret'

@@ -36,8 +36,8 @@ const leftOut =
 export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
   const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
   const { readable, controller } = createTarPacker()
-  // Photos do not shrink, so the quickest level is enough. Gzip's checksum finds any damage.
-  const writing = pipeline(readable, createGzip({ level: 1 }), async chunks => {
+  // Photos do not shrink, and trying would take the app's processor. Gzip is here for its checksum.
+  const writing = pipeline(readable, createGzip({ level: 0 }), async chunks => {
     for await (const chunk of chunks) await write(chunk as Uint8Array)
   })
   const add: Add = async (name, file) => {
@@ -98,8 +98,10 @@ async function addStore(saving: Saving, file: string, add: Add): Promise<number 
 /** Links are followed, since the uploads may be on another disk. */
 async function* filesIn(root: string, parent: string): AsyncGenerator<string> {
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
-  const isLast = (name: string): number => Number(parent + name === appNames.uploads)
-  for (const name of names.sort((one, other) => isLast(one) - isLast(other))) {
+  // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
+  const rank = (name: string): number =>
+    Number(parent + name === appNames.uploads) - Number(name.startsWith('.'))
+  for (const name of names.sort((one, other) => rank(one) - rank(other))) {
     const path = parent + name
     const found = leftOut.test(path) ? undefined : await unlessMissing(stat(join(root, path)))
     if (found?.isDirectory() === true) yield* filesIn(root, `${path}/`)

@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { onTestFinished, vi } from 'vitest'
+import { pageLogins } from '../../../src/bindings/rendered/page-logins.ts'
 import { openSessionOn } from '../../../src/bindings/session/session.ts'
 import type { Session } from '../../../src/bindings/session/types.ts'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
@@ -46,7 +47,9 @@ export async function listening(server: Server = createServer((_, answer) => ans
 }
 
 /** Returns a function that opens the page again in the same browser. It names no cluster. */
-export async function browserAt(url: string): Promise<() => Promise<Session>> {
+export async function browserAt(
+  url: string
+): Promise<(logOut?: () => unknown) => Promise<Session>> {
   const [folder, stored] = [await temporaryFolder(), new Map<string, string>()]
   vi.stubGlobal('addEventListener', () => {})
   vi.stubGlobal('localStorage', {
@@ -54,8 +57,12 @@ export async function browserAt(url: string): Promise<() => Promise<Session>> {
     removeItem: (name: string) => stored.delete(name),
     setItem: (name: string, text: string) => stored.set(name, text)
   })
-  onTestFinished(() => void vi.unstubAllGlobals())
-  return async () => {
+  onTestFinished(() => {
+    vi.unstubAllGlobals()
+    // Test files share a process, and no other one may find this page's user.
+    pageLogins.set(new Map())
+  })
+  return async logOut => {
     const session = await openSessionOn(
       {
         createPeer: options => createPeer({ ...options, storage: join(folder, 'peer') }),
@@ -65,6 +72,7 @@ export async function browserAt(url: string): Promise<() => Promise<Session>> {
         url: `${url}/mesh/session`,
         files: `${url}/mesh/files`,
         join: `${url}/mesh`,
+        logOut,
         peer: { ...smallRing, durable: false }
       }
     )

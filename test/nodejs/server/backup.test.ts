@@ -106,3 +106,16 @@ test('a damaged backup, and a folder that has anything, are refused before any c
     /lost with it/
   )
 })
+
+test('a backup of format 1 opens, and one of a later format is refused', async () => {
+  const data = await temporaryFolder()
+  const file = join(import.meta.dirname, 'app-of-format-1.tar.gz')
+  expect(await runCommand(['restore', file, '--data', data])).toMatchObject({ code: 0 })
+  const { mesh } = await backEnd({ data })
+  expect(await countOf(mesh.peer)).toBe(7)
+  expect((await mesh.files.list('photos')).files).toMatchObject([{ bytes: 7 }])
+
+  await mesh.stop()
+  await writeFile(join(data, 'app.json'), '{"format":2}')
+  await expect(backEnd({ data })).rejects.toMatchObject({ code: 'ERR_STORE_VERSION' })
+})

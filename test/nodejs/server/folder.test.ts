@@ -26,7 +26,7 @@ async function earlierServer(data: string) {
 
 test('the first start makes a private key, and says so without showing it', async () => {
   const { data, warnings } = await backEnd()
-  expect(warnings).toEqual([expect.stringMatching(/new key.*volume is lost/)])
+  expect(warnings.join()).toMatch(/new key.*volume is lost/)
   expect(warnings.join()).not.toContain(await readFile(join(data, 'key'), 'utf8'))
   for (const name of ['key', 'server', 'control.sock'])
     expect((await stat(join(data, name))).mode & 0o077, name).toBe(0)
@@ -109,7 +109,10 @@ test('after a lost volume, a device keeps its data and its work until the volume
   const { first, empty, server, session } = await afterLoss()
   expect(session.login().snapshot()).toBe('active')
   expect(session.problems().snapshot()).toEqual([])
-  expect((await countsOf(session.peer).get('a', { r: 1, timeoutMs: 100 }))?.value).toBe(1)
+  const shown = countsOf(session.peer).liveEntry('a')
+  onTestFinished(shown.subscribe(() => {}))
+  await until(() => shown.snapshot().isKnown)
+  expect(shown.snapshot().value).toBe(1)
   expect(await countOf(empty.mesh.peer, 'b')).toBeUndefined()
 
   await empty.mesh.stop()

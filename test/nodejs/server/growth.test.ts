@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { authorityOf, createPeer, issueTicket, type Peer } from '../../../src/entry/server.ts'
 import { reachableMembers, temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
-import { until } from '../../setup/until.ts'
+import { eventually, until } from '../../setup/until.ts'
 import { addOne, backEnd, browserAt, cluster, countOf } from './app.ts'
 import { delivered, listening, smallRing } from './app.ts'
 
@@ -52,5 +52,5 @@ test('servers join by the URL of the app, and a second app server stores nothing
   await delivered(session)
 
   expect(second.mesh.peer.status().storage.persistent).toBe(false)
-  expect(await countOf(third)).toBe(edits + 1)
+  await eventually(async () => expect(await countOf(third)).toBe(edits + 1))
 })

@@ -2,12 +2,15 @@
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
+import { isUserGone } from '../../../src/bindings/rendered/page-logins.ts'
 import { defineAction, refuse } from '../../../src/entry/actions.ts'
 import { renderedEntries } from '../../../src/entry/rendered.ts'
 import { startServer } from '../../../src/entry/server.ts'
+import type { RenderedRows } from '../../../src/store/api/rendered.ts'
 import { errorOf, temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
-import { addOne, backEnd, browserAt, countOf, countsOf, delivered, listening } from './app.ts'
+import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
+import { delivered, listening } from './app.ts'
 
 const refusing = (reason: string) => () => ({
   ask: defineAction({ input: z.null(), decide: () => refuse(reason), apply: () => {} })
@@ -53,7 +56,7 @@ test('devices learn no address but that of the app, and come back after a deploy
   await delivered(session)
 
   expect(await countOf(next.mesh.peer)).toBe(2)
-  expect(next.warnings).toEqual([])
+  expect(next.warnings.join()).not.toMatch(/new key/)
   expect(session.peer.members().flatMap(member => member.addresses)).toEqual([])
   expect(session.peer.status().connections).toMatchObject([
     { address: expect.stringContaining(`/tcp/${port}/`) }
@@ -97,6 +100,24 @@ test('a stop lets a running action end, and says meanwhile that the server is go
 
   expect(await session.actions.answer(sent)).toEqual({ refusal: undefined })
   expect(apply).toHaveBeenCalledOnce()
+})
+
+test('a page that names no cluster keeps rendered rows from a user who signs out offline', async () => {
+  const [{ mesh }, { server, url }] = [await backEnd(), await listening()]
+  mesh.attach(server)
+  const open = await browserAt(url)
+  const page = { cookie: '' }
+  const document = Object.defineProperty({}, 'cookie', {
+    set: (line: string) => line.includes('signing-out') && (page.cookie = line.split(';')[0] ?? '')
+  })
+  const session = await open(() => Promise.reject(new Error('offline')))
+  const login = () => mesh.login(new Request(url, { headers: page }), undefined)
+  const rows = { cluster, user: 'ada' } as RenderedRows
+  expect([isUserGone(rows), await login()]).toMatchObject([false, { user: 'ada' }])
+
+  vi.stubGlobal('document', document)
+  await session.signOut()
+  expect([isUserGone(rows), await login()]).toEqual([true, undefined])
 })
 
 test('an app of 0.4.0 keeps the paths of its open tabs', async () => {

@@ -5,7 +5,10 @@
  */
 import type { FileStorage } from './file-storage.ts'
 
-const plainCalls = new WeakSet<object>()
+/** Next.js loads the package several times, so the storage may be of another copy than the handler. */
+const plainCallsKey = Symbol.for('dynamesh.plain-storage-calls')
+const plainCalls = ((globalThis as { [plainCallsKey]?: WeakSet<object> })[plainCallsKey] ??=
+  new WeakSet())
 
 const uploadOf = ({ upload }: Pick<FileStorage, 'upload'>): object =>
   'sign' in upload ? upload.sign : upload.write
