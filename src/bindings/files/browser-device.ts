@@ -2,8 +2,10 @@
 import { webOrigin } from '../../adapters/system/web-origin.ts'
 import { StoreError } from '../../core/errors.ts'
 import { BrowserDatabase } from './browser-database.ts'
-import type { Device, News, Upload } from './device.ts'
+import { partBytesMax, type Device, type News, type Upload } from './device.ts'
+import { inMemory } from './pieces.ts'
 import { SendingLock } from './sending-lock.ts'
+import { releaseStaleBlobs, releaseStaleBlobsSoon } from './stale-blobs.ts'
 
 const copiedBytesMax = 64 * 2 ** 20
 
@@ -17,7 +19,11 @@ export async function openBrowserDevice(
       'Files need IndexedDB and Web Locks. Serve the page over https, and allow site data.'
     )
   const name = `dynamesh-files:${storage}`
-  const database = new BrowserDatabase(name, () => onNews({ kind: 'forgotten' }))
+  const hear = (news: News): void => {
+    releaseAfter(news)
+    onNews(news)
+  }
+  const database = new BrowserDatabase(name, () => hear({ kind: 'forgotten' }))
   await database.open().catch((error: unknown) => {
     database.close()
     throw error
@@ -26,7 +32,7 @@ export async function openBrowserDevice(
   const channel = new BroadcastChannel(name)
   channel.onmessage = ({ data }: MessageEvent<News>) => {
     if (data.kind === 'progress') lock.heard()
-    onNews(data)
+    hear(data)
   }
   const onOnline = (): void => onNews({ kind: 'changed' })
   addEventListener('online', onOnline)
@@ -35,9 +41,16 @@ export async function openBrowserDevice(
     read: path => database.read(path),
     add: async (row, blob) => database.add(row, row.isSent ? blob : await copyOf(blob)),
     change: (path, change) => database.change(path, change),
-    clear: check => database.clear(check),
+    clear: check => {
+      // The app may leave the page as soon as it has signed out.
+      releaseStaleBlobs()
+      return database.clear(check)
+    },
     alone: (send, signal) => lock.hold(send, signal),
-    tell: news => channel.postMessage(news),
+    tell: news => {
+      releaseAfter(news)
+      channel.postMessage(news)
+    },
     put,
     close: () => {
       removeEventListener('online', onOnline)
@@ -46,6 +59,11 @@ export async function openBrowserDevice(
       database.close()
     }
   }
+}
+
+/** Each tab may have read the files that its user may no longer have. */
+function releaseAfter({ kind }: News): void {
+  if (kind === 'forgotten' || kind === 'forbidden') releaseStaleBlobsSoon()
 }
 
 /**
@@ -57,7 +75,7 @@ async function copyOf(blob: Blob): Promise<Blob> {
 }
 
 /** `fetch` tells no progress of an upload. */
-function put({
+async function put({
   url,
   headers,
   withCookies,
@@ -65,6 +83,8 @@ function put({
   signal,
   onProgress
 }: Upload): ReturnType<Device['put']> {
+  // Chromium can hold on to the body of a request, and would then keep the stored file.
+  const body = blob.size > partBytesMax ? blob : await inMemory(blob)
   return new Promise((resolve, reject) => {
     signal.throwIfAborted()
     const request = new XMLHttpRequest()
@@ -75,6 +95,6 @@ function put({
     request.onload = () => resolve({ status: request.status, text: request.responseText })
     request.onloadend = () => reject(new Error('The upload broke off.'))
     signal.addEventListener('abort', () => request.abort())
-    request.send(blob)
+    request.send(body)
   })
 }

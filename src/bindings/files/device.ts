@@ -80,8 +80,6 @@ export interface Upload {
 export interface Device {
   rows(): Promise<Row[]>
   read(path: string): Promise<{ readonly row: Row; readonly blob: Blob } | undefined>
-  /** Set if a blob from `read` becomes unreadable when its file is dropped. */
-  readonly lendsBlobs?: true
   /** Does nothing if the path has a row. */
   add(row: Row, blob: Blob): Promise<void>
   /** Does nothing if the path has no row. A result of `undefined` deletes the file. */

@@ -2,10 +2,9 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
-import type { Device } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
 import type { KnownRows } from './known-rows.ts'
-import { Hasher, hashOf, storedBytes } from './pieces.ts'
+import { Hasher, hashOf, inMemory, storedBytes } from './pieces.ts'
 import { isDeletedError, missingError, mustFit, type FileReference } from './reference.ts'
 import type { Remote } from './remote.ts'
 import { Spool } from './spool.ts'
@@ -15,7 +14,6 @@ const memoryBytesMax = 64 * 2 ** 20
 const downloadsMax = 4
 
 export interface Fetching {
-  readonly device: Pick<Device, 'lendsBlobs'>
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
@@ -56,8 +54,9 @@ export class Fetcher {
 
   async #fromDevice(file: FileReference, isKept: boolean): Promise<Blob | undefined> {
     const found = await this.onDevice(file)
-    // The check below may drop the file before the app has read its blob.
-    const isCopied = this.#parts.device.lendsBlobs && !isKept && storedBytes(file) <= memoryBytesMax
+    // The check below may drop the file before the app has read its blob. Under Node.js a stored
+    // blob is then unreadable, and in a browser it keeps the file on the disk.
+    const isCopied = !isKept && storedBytes(file) <= memoryBytesMax
     const blob = found && isCopied ? await inMemory(found).catch(() => undefined) : found
     if (blob === undefined) return undefined
     const used = this.#parts.rows.change(file.path, row => ({
@@ -163,8 +162,6 @@ export class Fetcher {
     for (const each of this.#lent) inUse.add(each)
   }
 }
-
-const inMemory = async (blob: Blob): Promise<Blob> => new Blob([await blob.arrayBuffer()])
 
 class WrongBytes extends StoreError {
   readonly isResumed: boolean

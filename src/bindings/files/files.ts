@@ -108,7 +108,7 @@ class DeviceFiles implements Files {
     const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
     const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
     const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
-    const fetcher = (this.#fetcher = new Fetcher({ ...shared, device }))
+    const fetcher = (this.#fetcher = new Fetcher(shared))
     const review = (this.#review = new Review(shared))
     this.#taken = new Work({ ...shared, fetcher })
     this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })

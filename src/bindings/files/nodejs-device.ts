@@ -48,7 +48,6 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
         const row = rows.get(path)
         return row && { row, blob: await openAsBlob(fileOf('blobs', path)) }
       }),
-    lendsBlobs: true,
     add: (row, blob) =>
       inTurn(async () => {
         if (rows.has(row.path)) return

@@ -20,6 +20,11 @@ export function storedBytes({ size, key }: Pick<FileReference, 'size' | 'key'>):
   return key === undefined ? size : size + Math.ceil(size / pieceBytes) * tagBytes
 }
 
+/** A copy that does not depend on the file from which `blob` is read. */
+export async function inMemory(blob: Blob): Promise<Blob> {
+  return new Blob([await blob.arrayBuffer()])
+}
+
 export async function hashOf(blob: Blob): Promise<string> {
   return hashOfAll(await mapPieces(blob, pieceBytes, sha256))
 }

@@ -5,6 +5,7 @@
  */
 import type { Cache } from './cache.ts'
 import type { KnownRows } from './known-rows.ts'
+import { inMemory } from './pieces.ts'
 
 /** So much is held as plain bytes. */
 const heldBytesMax = 8 * 2 ** 20
@@ -47,9 +48,7 @@ export class Spool {
       this.#names.push(name)
       const blob = await rows
         .read(name)
-        .then(async found =>
-          found && !isOnDisk ? new Blob([await found.blob.arrayBuffer()]) : found?.blob
-        )
+        .then(async found => (found && !isOnDisk ? inMemory(found.blob) : found?.blob))
         .catch(() => undefined)
       if (blob === undefined || blob.size === 0 || this.offset + blob.size > this.#bytes)
         return rows.change(name, () => undefined).catch(() => {})

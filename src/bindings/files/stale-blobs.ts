@@ -1,0 +1,30 @@
+/**
+ * Chromium keeps the file of a deleted blob in its profile while a page has a `Blob` that was read
+ * from it, even one that is only garbage. If the browser ends meanwhile, the file stays until the
+ * site next opens a database. A `Blob` cannot be closed, so its page has to collect its garbage.
+ */
+
+/** V8 takes this for a valid length and then fails to allocate it. Other engines refuse it at once. */
+const unavailableBytes = 24 * 2 ** 30
+const soonMs = 1000
+
+/** V8 collects all garbage before it gives up on an allocation. No memory is taken. */
+export function releaseStaleBlobs(): void {
+  try {
+    void new ArrayBuffer(unavailableBytes)
+  } catch {
+    // That is the expected RangeError.
+  }
+}
+
+let isDue = false
+
+/** Once for many files, when the screen has let go of them and their requests have ended. */
+export function releaseStaleBlobsSoon(): void {
+  if (isDue) return
+  isDue = true
+  setTimeout(() => {
+    isDue = false
+    releaseStaleBlobs()
+  }, soonMs)
+}
