@@ -781,7 +781,8 @@ export const commitRetryFailuresMax = 8
 export const diskReserveBytesDefault: number = 32 * 1024 * 1024
 /**
  * Bytes by which deletes and a peer's own notes may exceed `storageBytesMax`, or an eighth of it if
- * that is more. The tombstone of a small value is larger than that value.
+ * that is more. The tombstone of a small value is larger than that value. The steps and answers of
+ * running actions may use half of it.
  */
 export const limitReserveBytesMin: number = 1024 * 1024
 /**

@@ -14,10 +14,10 @@ export type StorageOperation =
       readonly key: Uint8Array
       readonly value: Uint8Array
       /**
-       * A full storage should still take this put's batch, as far as it has a reserve. It records a
-       * delete, or what the peer needs to go on running.
+       * A full storage should still take this put's batch, until this share of its reserve is used
+       * up. It is 1 for a delete, and for what the peer needs to go on running.
        */
-      readonly mayUseReserve?: boolean
+      readonly reserveShare?: number
     }
   | { readonly type: 'delete'; readonly key: Uint8Array }
 

@@ -59,8 +59,9 @@ export class DiskReserve {
   }
 
   /** Why the storage may not grow, or `undefined` when it may. */
-  refuse(growth: number): StoreError | undefined {
-    return this.#freeBytes + this.#heldBytes >= this.#bytes ? undefined : this.#noRoom(growth)
+  refuse(growth: number, reserveShare: number): StoreError | undefined {
+    const neededBytes = (1 - reserveShare) * this.#bytes
+    return this.#freeBytes + this.#heldBytes >= neededBytes ? undefined : this.#noRoom(growth)
   }
 
   /**

@@ -302,9 +302,9 @@ class FilesystemStorage implements Storage {
       }
       const plan = new CommitPlan({
         bytes: this.#bytes,
-        refuse: (bytes, growth, mayUseReserve) =>
-          (mayUseReserve ? undefined : this.#reserve.refuse(growth)) ??
-          this.#limit.refuse(bytes, growth, mayUseReserve),
+        refuse: (bytes, growth, reserveShare) =>
+          this.#reserve.refuse(growth, reserveShare) ??
+          this.#limit.refuse(bytes, growth, reserveShare),
         rowBytes: (key, text) => this.#absent.changing(key, text, lookUp)
       })
       const refusals = batches.map(batch => plan.admit(batch))

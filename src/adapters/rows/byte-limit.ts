@@ -15,8 +15,8 @@ export class ByteLimit {
   }
 
   /** Why the storage may not grow from `bytes` by `growth`, or `undefined` when it may. */
-  refuse(bytes: number, growth: number, mayUseReserve: boolean): StoreError | undefined {
-    return this.#isLifted ? undefined : refuseBeyond(this.bytesMax)(bytes, growth, mayUseReserve)
+  refuse(bytes: number, growth: number, reserveShare: number): StoreError | undefined {
+    return this.#isLifted ? undefined : refuseBeyond(this.bytesMax)(bytes, growth, reserveShare)
   }
 
   async liftedFor(work: () => Promise<void>): Promise<void> {

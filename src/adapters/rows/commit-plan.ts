@@ -16,7 +16,7 @@ export interface CommitPlanStart {
   /** Accounted bytes before the commit. */
   readonly bytes: number
   /** Why the storage may not grow from `bytes` by `growth`, or `undefined` when it may. */
-  readonly refuse: (bytes: number, growth: number, mayUseReserve: boolean) => StoreError | undefined
+  readonly refuse: (bytes: number, growth: number, reserveShare: number) => StoreError | undefined
   /** Accounted bytes of a stored row, 0 when absent. */
   readonly rowBytes: (key: Uint8Array, text: string) => number
 }
@@ -53,7 +53,7 @@ export class CommitPlan {
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
     const [texts, sizes] = [this.#texts, this.#sizes]
     let growth = 0
-    let mayUseReserve = false
+    let reserveShare = 0
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation
       const text = (texts[index] = keyText(operation.key))
@@ -62,9 +62,9 @@ export class CommitPlan {
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
       this.changed.set(text, after)
       growth += after - before
-      mayUseReserve ||= operation.type === 'put' && operation.mayUseReserve === true
+      if (operation.type === 'put') reserveShare = operation.reserveShare ?? reserveShare
     }
-    const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth, mayUseReserve) : undefined
+    const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth, reserveShare) : undefined
     if (refusal !== undefined) {
       for (let index = batch.length - 1; index >= 0; index--)
         this.changed.set(texts[index] as string, sizes[index] as number)
@@ -78,9 +78,9 @@ export class CommitPlan {
 
 /** Refuses growth past `bytesMax` with `ERR_QUOTA`. The reserve lies beyond it. */
 export function refuseBeyond(bytesMax: number | undefined): CommitPlanStart['refuse'] {
-  return (bytes, growth, mayUseReserve) => {
+  return (bytes, growth, reserveShare) => {
     if (bytesMax === undefined) return undefined
-    const reserveBytes = mayUseReserve ? Math.max(bytesMax / 8, limitReserveBytesMin) : 0
+    const reserveBytes = reserveShare * Math.max(bytesMax / 8, limitReserveBytesMin)
     if (bytes + growth <= bytesMax + reserveBytes) return undefined
     const message = `The storage is full: it holds ${bytes} bytes, and ${growth} more would exceed its limit of ${bytesMax}. Delete something or raise the limit.`
     return new StoreError('ERR_QUOTA', message, { details: { bytes, growth, bytesMax } })

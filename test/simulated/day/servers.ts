@@ -1,12 +1,11 @@
 /** The servers, and the back ends that run the app's action. Each deploy starts the other of two. */
 import { z } from 'zod'
-import { CommitPlan, refuseBeyond } from '../../../src/adapters/rows/commit-plan.ts'
 import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
 import type { ActionServer } from '../../../src/bindings/actions/types.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { SimulatedStorage } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { pause } from '../../../src/support/surroundings.ts'
+import { limitOf } from '../rules/storage-limit.ts'
 import type { Process } from '../rules/stage.ts'
 import type { Ledger } from './ledger.ts'
 import { entriesOf, marked, writeFirstEntries } from './model.ts'
@@ -159,7 +158,7 @@ export class Servers {
         // A call to another service, such as a mail server.
         await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
         await update(entriesOf(peer, 'bills'), user, marked(token)).catch((error: unknown) => {
-          // An `apply` that throws is run again, as when the servers are full.
+          // A full server refuses the app's own values, and an `apply` that throws is run again.
           if (isStoreError(error) && error.code === 'ERR_QUOTA') delete work.ranAtMs
           throw error
         })
@@ -167,14 +166,4 @@ export class Servers {
       }
     })
   }
-}
-
-/** The limit of real storages, with its reserve. */
-function limitOf(storage: SimulatedStorage, bytesMax: number): SimulatedStorage['limit'] {
-  const rowBytes = (key: Uint8Array): number => {
-    const value = storage.get(key)
-    return value === undefined ? 0 : key.length + value.length
-  }
-  const refuse = refuseBeyond(bytesMax)
-  return batch => new CommitPlan({ bytes: storage.status().bytes, refuse, rowBytes }).admit(batch)
 }
