@@ -10,11 +10,13 @@ import { launchOptions } from '../setup/launch.ts'
 
 const passwordForm = '<form><input name="secret" type="password"></form>'
 const page =
-  (status: number, text = '<h1>Sorry</h1>'): RequestListener =>
+  (status: number, text = '<h1>Sorry</h1>', headers = {}): RequestListener =>
   (_request, response) =>
-    response.writeHead(status, { 'content-type': 'text/html' }).end(text)
+    response.writeHead(status, { 'content-type': 'text/html', ...headers }).end(text)
+const rewritten = (status: number, to: string, header = 'x-middleware-rewrite'): RequestListener =>
+  page(status, undefined, { [header]: to })
 const json =
-  (status: number, fields: object): RequestListener =>
+  (status: number, fields: object | null): RequestListener =>
   (_request, response) =>
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(fields))
 const redirect =
@@ -87,6 +89,22 @@ test.each<[string, string, RequestListener]>([
     (request, response) =>
       page(request.headers.accept === 'application/json' ? 401 : 200)(request, response)
   ],
+  ["Clerk's 404", 'ended', rewritten(404, 'protect-rewrite, no-session', 'x-clerk-auth-reason')],
+  ['a rewrite to the login', 'ended', rewritten(200, '/welcome?next=/api/mesh')],
+  ['a rewrite on Vercel', 'ended', rewritten(200, '/welcome', 'x-matched-path')],
+  ['a 200 with a code of 401', 'ended', json(200, { code: 401, msg: '请登录' })],
+  ['a 200 with null', 'ended', json(200, null)],
+  ['a 200 without a user', 'ended', json(200, { user: null })],
+  ['a 200 with a flag', 'ended', json(200, { isLoggedIn: false })],
+  ['a 200 with an error', 'ended', json(200, { success: false, error: 'Unauthorized' })],
+  ['a 400 with an error', 'ended', json(400, { message: 'Please sign in.' })],
+  ["a deploy's 404", 'offline', page(404)],
+  ["a deploy's 404 in JSON", 'offline', json(404, { statusCode: 404, error: 'Not Found' })],
+  ["a deploy's 404 on Vercel", 'offline', rewritten(404, '/_not-found', 'x-matched-path')],
+  ['a rewrite to a back end that is away', 'offline', rewritten(404, 'https://api.test/mesh')],
+  ['a rewrite to a page about maintenance', 'offline', rewritten(200, '/maintenance')],
+  ["a service worker's JSON", 'offline', json(200, { error: 'You are offline.' })],
+  ['a 503 of the login itself', 'offline', json(503, { error: 'Login is unavailable.' })],
   ['a last slash, and then the handler', 'ada', withSlash(ada)],
   ['a last slash, and then a page about maintenance', 'offline', withSlash(page(200))],
   ["the handler's own 403", 'offline', json(403, { error: { code: 'ERR_FORBIDDEN' } })],
@@ -112,7 +130,8 @@ test('a link that breaks once behind a harmless redirect ends no login', async (
 
 test.each([
   ['that asks for a password', 'ended', passwordForm],
-  ['about maintenance', 'offline', '<h1>Back soon</h1>']
+  ['that is titled as a login', 'ended', '<title>Sign in – Shop</title><a href="/sso">Go</a>'],
+  ['about maintenance', 'offline', '<title>Shop</title><h1>Back soon</h1><a href="/">Log in</a>']
 ])('over HTTPS, a page %s counts as %s', async (_what, verdict, body) => {
   const secure = await browser.newPage()
   await secure.route('**', route => {

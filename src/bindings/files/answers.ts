@@ -27,11 +27,18 @@ export async function shortText({ body }: Response, bytesMax = 16_384): Promise<
  * Nor is it a login that has ended if the page there says that the site is down.
  */
 export function isLedAway(response: Response, url: string): boolean {
-  const { redirected, status, headers } = response
-  if (!redirected || status >= 500 || status === 429 || headers.has('retry-after')) return false
+  return response.redirected && !isOutage(response) && isOtherPage(response, response.url, url)
+}
+
+export function isOutage({ status, headers }: Response): boolean {
+  return status >= 500 || status === 429 || headers.has('retry-after')
+}
+
+/** True if `target` has answered in place of `url`, and is no page about maintenance. */
+export function isOtherPage(response: Response, target: string, url: string): boolean {
   const pathOf = (of: string): string =>
     new URL(of, globalThis.location?.href ?? response.url).pathname.replace(/\/$/, '')
-  const [asked, reached] = [pathOf(url), pathOf(response.url)]
+  const [asked, reached] = [pathOf(url), pathOf(target)]
   const isSame = asked === '' ? reached === '' : reached.endsWith(asked)
   return !isSame && !/maintenance/i.test(reached)
 }

@@ -1,11 +1,12 @@
 /**
  * How a guard before `sessionHandler` says that nobody is logged in. Any other answer that is not
- * the handler's counts as offline: a hotel's page, a proxy's error, a page about maintenance.
+ * the handler's counts as offline: a hotel's page, a proxy's error, a page about maintenance,
+ * the 404 of a deploy, or what a service worker makes up without a network.
  *
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
  * to the next person at her computer, so an answer that could be both ends the login.
  */
-import { isLedAway } from '../files/answers.ts'
+import { isLedAway, isOtherPage, isOutage, mediaTypeOf } from '../files/answers.ts'
 
 export interface Answer {
   readonly response: Response
@@ -15,6 +16,17 @@ export interface Answer {
 
 /** Laravel says 419 for a login that has expired, and IIS says 440. */
 const turnedAwayStatuses = [403, 419, 440]
+/** As in `{"code":401}`, `{"user":null}`, `{"loggedIn":false}` and `{"error":"Not signed in"}`. */
+const jsonOfGuards = [
+  /"(code|status|statusCode)":\s*"?(401|403|419|440)\b/i,
+  /^\s*null\s*$|"(user|session)":\s*null/,
+  /authenticated":\s*false|un(authenticated|authori[sz]ed)|not[ _-]?auth|auth\w{0,20}[ _-]required/i,
+  /(\b|_|is)(log|logged|sign|signed)[ _-]?(in|out)(?!g)|(session|token)[ _-](has )?expired/i
+]
+const pagesOfGuards = [
+  /<input\s[^<>]*\btype=["']?password/i,
+  /<title[^<>]*>[^<]{0,200}\b(log|sign)[ -]?in\b/i
+]
 
 /** For an answer to `GET url` that names no user. */
 export function isTurnedAway({ response, text, fields }: Answer, url: string): boolean {
@@ -22,9 +34,24 @@ export function isTurnedAway({ response, text, fields }: Answer, url: string): b
   // The handler's own 403 is for a page of another site, and no new login mends that.
   if (typeof code === 'string' && code.startsWith('ERR_')) return false
   if (turnedAwayStatuses.includes(response.status) || isLedAway(response, url)) return true
-  // A hotel's page asks for a password too, but no hotel can answer over HTTPS.
-  const asksForPassword = /<input\s[^<>]*\btype=["']?password/i.test(text)
-  return response.ok && response.url.startsWith('https:') && asksForPassword
+  if (isOutage(response)) return false
+  if (isRewritten(response, url)) return true
+  if (mediaTypeOf(response).endsWith('json')) return jsonOfGuards.some(form => form.test(text))
+  // A hotel's page is a login too, but no hotel can answer over HTTPS.
+  const isOfSite = response.ok && response.url.startsWith('https:')
+  return isOfSite && pagesOfGuards.some(form => form.test(text))
+}
+
+/**
+ * A middleware of Next.js can answer with another page and no redirect. Only a header tells that
+ * from a deploy that lacks the handler. Clerk's page is a 404, and Vercel has a header of its own.
+ */
+function isRewritten(response: Response, url: string): boolean {
+  const { headers, ok } = response
+  if (headers.get('x-clerk-auth-reason')?.includes('protect-rewrite') === true) return true
+  const target = headers.get('x-middleware-rewrite') ?? headers.get('x-matched-path')
+  if (!ok || mediaTypeOf(response) !== 'text/html' || target === null) return false
+  return URL.canParse(target, response.url) && isOtherPage(response, target, url)
 }
 
 /**
