@@ -200,10 +200,12 @@ export const rangeLimitMax = 10_000
  */
 export const editedEntriesMax = 10_000
 /**
- * Counters whose counts a page or process remembers after it has deleted them. An earlier one that
- * is put back counts anew.
+ * Counters whose counts a page or process remembers after it has read or deleted them. An earlier
+ * one that is put back counts anew.
  */
-export const removedCountersMax = 20_000
+export const knownCountersMax = 20_000
+/** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */
+export const cancelledCountsMax = 128
 /**
  * Actors of one device that a counter, set or map keeps apart. Each start of a page or process that
  * edits it is one. Older ones are added up.

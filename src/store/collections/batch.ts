@@ -25,7 +25,7 @@ import { changedValue, mustBeChange, type Collections, type EntryWriting } from 
 import type { Notices } from './notices.ts'
 import type { Writer } from './data-types/actors.ts'
 import type { Editor } from './editor.ts'
-import { isAtOwners } from './formats.ts'
+import { isAtOwners, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
 
 const copies = json<unknown>()
@@ -39,7 +39,7 @@ interface Step {
   /** 0 for never. `undefined` keeps the expiry that was read. */
   readonly expiresAtMs?: number | undefined
   /** Only for the delete of an entry. */
-  noteDelete?(siblings: Siblings): void
+  readonly noteDelete?: Format<unknown>['noteDelete']
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -247,8 +247,7 @@ class CollectedBatch {
           if (error?.code === 'ERR_DECRYPTION') throw error
           return undefined
         }
-        const noteDelete = (siblings: Siblings): void =>
-          this.#parts.editor.noteDelete(entry, format, siblings)
+        const { noteDelete } = format
         return this.#add({ key, patience: patience() }, { valueAfter, noteDelete })
       }
     }

@@ -7,16 +7,10 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../api/clearing.ts'
 import type { KeyPart } from '../api/keys.ts'
-import type { SiblingInfo } from '../api/requests.ts'
 import { partBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { textOf } from '../../support/text.ts'
 import { checkRequestOptions } from '../input/options.ts'
-import type { ClearedPage } from '../service/clear.ts'
 import type { Link } from '../service/link.ts'
-
-/** Is told each entry that a clear is about to delete. */
-export type ClearedEntry = (list: string, id: string, siblings: readonly SiblingInfo[]) => void
 
 export class Clearings {
   readonly #link: Link
@@ -39,8 +33,7 @@ export class Clearings {
   async clearCollection(
     list: string,
     listOf: (group: string) => string,
-    options: ClearCollectionOptions | undefined,
-    cleared?: ClearedEntry
+    options: ClearCollectionOptions | undefined
   ): Promise<ClearResult> {
     const reader = new OptionReader('clear options', options, [
       'groups',
@@ -52,7 +45,7 @@ export class Clearings {
       reader.problem('ERR_OPTIONS', 'groups must be an array of names')
     reader.finish()
     const { groups, ...request } = options ?? {}
-    return this.#clear([list, ...(groups ?? []).map(listOf)], request, cleared)
+    return this.#clear([list, ...(groups ?? []).map(listOf)], request)
   }
 
   /** True while a write of this key has to wait. */
@@ -74,20 +67,11 @@ export class Clearings {
     )
   }
 
-  #clear(
-    given: readonly KeyPart[],
-    options: ClearOptions,
-    cleared?: ClearedEntry
-  ): Promise<ClearResult> {
+  #clear(given: readonly KeyPart[], options: ClearOptions): Promise<ClearResult> {
     const lists = given.map(partBytes)
     this.#link.mustRun()
     const request = checkRequestOptions(this.#link.options, 'delete', options)
-    const back = async ({ list, entries }: ClearedPage): Promise<void> => {
-      for (const { item, siblings } of entries)
-        cleared?.(textOf(list) ?? '', textOf(item) ?? '', siblings)
-    }
-    const caller = { signal: request.signal, ...(cleared && { back }) }
-    return this.#after(lists.map(toMapKey), () => this.#link.call('clear', caller, lists, request))
+    return this.#after(lists.map(toMapKey), () => this.#link.call('clear', request, lists, request))
   }
 
   /** Takes a step after all that is queued for these lists, or at once. */

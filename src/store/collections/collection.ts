@@ -22,12 +22,13 @@ import type {
   UpdateOptions,
   WriteOptions
 } from '../api/requests.ts'
+import { KnownCounts } from './data-types/known-counts.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
-import type { ClearedEntry, Clearings } from './clearing.ts'
+import type { Clearings } from './clearing.ts'
 import {
   checkedId,
   collectionReads,
@@ -76,6 +77,7 @@ export class Collections {
   readonly #parts: CollectionParts
   /** By the `update` of each collection, which a copy of its object has too. */
   readonly #writings = new WeakMap<object, EntryWriting>()
+  readonly #counts = new KnownCounts()
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
@@ -93,9 +95,9 @@ export class Collections {
     return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
-  #formats<Value>(list: string, codec: unknown, format: Format<Value>): Formats<Value> {
+  #formats<Value>(list: string, codec: unknown, inner: Formats<Value>): Formats<Value> {
     return id =>
-      isEncrypted(codec) ? codec.wrap(format, this.#parts, [list, checkedId(id)]) : format
+      isEncrypted(codec) ? codec.wrap(inner(id), this.#parts, [list, checkedId(id)]) : inner(id)
   }
 
   #keyToWrite(list: string, id: string): Key {
@@ -107,19 +109,17 @@ export class Collections {
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
     const { editor, clearings } = this.#parts
-    const format = dataTypeFormat(given, newer => this.#parts.notices.newerVersion(list, newer))
-    const formats = this.#formats(list, given.of, format)
-    const noteCleared: ClearedEntry | undefined =
-      format.treeOf &&
-      ((cleared, id, siblings) =>
-        editor.noteDelete([cleared, id], this.#formats(cleared, given.of, format)(id), siblings))
+    const { needsDots } = plain(given.of)
+    const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
+    const formats = this.#formats(list, given.of, id =>
+      dataTypeFormat(given, metNewer, needsDots ? this.#counts.of(list, id) : undefined)
+    )
     return {
       ...collectionReads(this.#parts, list, formats, true),
       ...(isEncrypted(given.of) && { isEncrypted: true }),
       type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: options =>
-        clearings.clearCollection(list, group => groupOf(list, group), options, noteCleared),
+      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
@@ -134,7 +134,7 @@ export class Collections {
         const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
         if (!isEncrypted(given.of)) return editor.delete(key, ofEntry, options)
         const staying: Expected['staying'] = shown => {
-          editor.noteDelete(key, ofEntry, shown)
+          ofEntry.noteDelete?.(shown)
           return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         }
         return editor.showing(key, { staying }, options, () =>
@@ -146,7 +146,8 @@ export class Collections {
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
     const { peer, random, editor, clearings } = this.#parts
-    const formats = this.#formats(list, given.codec, codecFormat(given))
+    const format = codecFormat(given)
+    const formats = this.#formats(list, given.codec, () => format)
     const encode = (value: unknown): Uint8Array =>
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
@@ -189,7 +190,7 @@ export class Collections {
       const { error } = format.read(siblings)
       if (error?.code === 'ERR_DECRYPTION') throw error
       if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
-      this.#parts.editor.noteDelete(key, format, siblings)
+      format.noteDelete?.(siblings)
       return undefined
     }
     try {

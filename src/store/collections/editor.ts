@@ -28,7 +28,6 @@ import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
-import { RemovedCounts } from './data-types/removed-counts.ts'
 import type { Clearings } from './clearing.ts'
 import { isAtOwners, type Format } from './formats.ts'
 import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
@@ -71,7 +70,6 @@ export class Editor {
   readonly #edits: PendingEdits
   readonly #clearings: Clearings
   readonly #actors: Actors
-  readonly #removed = new RemovedCounts()
 
   constructor(link: Link, edits: PendingEdits, clearings: Clearings) {
     this.#link = link
@@ -234,20 +232,7 @@ export class Editor {
 
   /** The writer for one edit of an entry. `name` is that of the caller's request id. */
   writer(key: Key, isPut: boolean, name?: string): Writer {
-    return {
-      ...this.#actors.writer(key, this.#nowMs, isPut, name),
-      withCountsPutBack: (before, after) => this.#removed.follow(key, before, after, isPut)
-    }
-  }
-
-  /** These siblings of an entry are being deleted. */
-  noteDelete(key: Key, format: Format<unknown>, siblings: Siblings): void {
-    try {
-      const tree = format.treeOf?.(siblings)
-      if (tree !== undefined) this.#removed.note(key, tree)
-    } catch {
-      // Nobody can put back a value that cannot be read.
-    }
+    return this.#actors.writer(key, this.#nowMs, isPut, name)
   }
 
   /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
@@ -269,10 +254,10 @@ export class Editor {
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown, false)
     const rendered = renderedAmong(shown?.siblings ?? [])
-    this.noteDelete(key, format, shown?.siblings ?? [])
+    format.noteDelete?.(shown?.siblings ?? [])
     const caller = {
       signal: request.signal,
-      back: async (siblings: Siblings) => this.noteDelete(key, format, siblings)
+      back: async (siblings: Siblings) => format.noteDelete?.(siblings)
     }
     return this.showing(key, { staying: () => [] }, options, () =>
       this.#clearings.inTurn(edit.key, () =>

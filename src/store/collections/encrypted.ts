@@ -101,19 +101,23 @@ function encryptedFormat<Value>(
     const value = sibling.value && open(keyring, place, sibling.value)
     return { ...sibling, value, text: value && textOf(value) }
   }
+  const openable = (siblings: readonly SiblingInfo[]) => {
+    const readable: SiblingInfo[] = []
+    let error: StoreError | undefined
+    for (const sibling of siblings) {
+      try {
+        readable.push(opened(sibling))
+      } catch (cause) {
+        error = cause as StoreError
+      }
+    }
+    return { readable, error }
+  }
   return {
     ...format,
     sealed,
     read: siblings => {
-      const readable: SiblingInfo[] = []
-      let error: StoreError | undefined
-      for (const sibling of siblings) {
-        try {
-          readable.push(opened(sibling))
-        } catch (cause) {
-          error = cause as StoreError
-        }
-      }
+      const { readable, error } = openable(siblings)
       return { ...format.read(readable), ...(error && { error }) }
     },
     write: (siblings, value, writer, isKept = false) => {
@@ -128,7 +132,7 @@ function encryptedFormat<Value>(
         ? same
         : sealed(bytes)
     },
-    treeOf: format.treeOf && (siblings => format.treeOf?.(siblings.map(opened))),
+    noteDelete: format.noteDelete && (siblings => format.noteDelete?.(openable(siblings).readable)),
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)

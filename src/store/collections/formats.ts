@@ -11,7 +11,7 @@ import type {
   Encrypted,
   Item
 } from '../api/collections.ts'
-import type { DataType, DotNode, Edit } from '../api/data-types.ts'
+import type { DataType, Edit } from '../api/data-types.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import {
@@ -23,6 +23,7 @@ import {
   type DotStore
 } from './data-types/dot-store.ts'
 import { edited } from './data-types/edit.ts'
+import type { EntryCounts } from './data-types/known-counts.ts'
 import {
   mergeUpgraded,
   mergeWithOriginals,
@@ -64,10 +65,10 @@ export interface Format<Value> {
    */
   contains(siblings: readonly SiblingInfo[], request: string): boolean
   /**
-   * The merged tree of the siblings. Only a data type that may have counters gives it. Throws if a
-   * sibling cannot be read.
+   * Is told the siblings that are being deleted. Only a data type that may have counters wants to
+   * know. Never throws.
    */
-  readonly treeOf?: ((siblings: readonly SiblingInfo[]) => DotNode | undefined) | undefined
+  readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /**
    * True for a data type. A codec may give a sibling's own bytes too, after the application has
    * changed them in place.
@@ -103,10 +104,14 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
   return isEncrypted(given) ? given.inner : (given as Inner)
 }
 
-/** `metNewer` is called for each read of an entry of a higher version. */
+/**
+ * `metNewer` is called for each read of an entry of a higher version. With `counts`, it is the
+ * format of one entry.
+ */
 export function dataTypeFormat<Value>(
   { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
-  metNewer?: (version: number) => void
+  metNewer?: (version: number) => void,
+  counts?: EntryCounts
 ): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
@@ -143,13 +148,25 @@ export function dataTypeFormat<Value>(
   }
   return {
     statesChanges: true,
-    treeOf: of.needsDots ? siblings => upgraded(merged(siblings))?.root : undefined,
+    noteDelete:
+      counts &&
+      (siblings => {
+        try {
+          const store = upgraded(merged(siblings))
+          if (store !== undefined) counts.note(store.root, 'delete')
+        } catch {
+          // Nobody can put back a value that cannot be read.
+        }
+      }),
     read: siblings =>
       readEach(siblings, storeOf, stores => {
         const store = mergeStores(stores)
         const isNewer = store.version > version
         if (isNewer) metNewer?.(store.version)
         const value = validated(schema, valueOf(store), 'ERR_VALUE_MALFORMED')
+        // An upgrade will give the counters of an older entry other counts.
+        if (store.version >= version || upgrade === undefined)
+          counts?.note(store.root, siblings.every(isAtOwners) ? latestTimeOf(siblings) : Infinity)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         return { value, values, ...(isNewer && { newerVersion: store.version }) }
       }),
@@ -168,7 +185,15 @@ export function dataTypeFormat<Value>(
       )
         return only
       held = upgraded(held)
-      const written = edited(of, held, version, value, writer)
+      const edit = { isPut: writer.isPut, hybridTime: latestTimeOf(siblings) }
+      const written = edited(
+        of,
+        held,
+        version,
+        value,
+        writer,
+        after => counts?.carriedInto(held, after, edit) ?? after
+      )
       const store =
         held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
@@ -206,6 +231,10 @@ function fitting<Value>(type: DataType<Value>, upgraded: Value, fromVersion: num
       { cause }
     )
   }
+}
+
+function latestTimeOf(siblings: readonly SiblingInfo[]): number {
+  return Math.max(0, ...siblings.map(({ hybridTime }) => hybridTime))
 }
 
 function storesOf(siblings: readonly SiblingInfo[]): readonly DotStore[] {

@@ -4,7 +4,7 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { ClearResult } from '../api/clearing.ts'
-import type { RangeEntry, RangeResult } from '../api/requests.ts'
+import type { RangeResult } from '../api/requests.ts'
 import { checkRequestOptions, type CheckedRequestOptions } from '../input/options.ts'
 import { textOf } from '../../support/text.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -12,17 +12,10 @@ import type { Lifecycle } from './lifecycle.ts'
 /** Items that are read, and then deleted together. */
 const pageItems = 256
 
-/** Items that are about to be deleted. */
-export interface ClearedPage {
-  readonly list: Uint8Array
-  readonly entries: readonly Pick<RangeEntry, 'item' | 'siblings'>[]
-}
-
 export async function clearLists(
   peer: Lifecycle,
   lists: readonly Uint8Array[],
-  { call, ...request }: CheckedRequestOptions,
-  tell?: (page: ClearedPage) => void
+  { call, ...request }: CheckedRequestOptions
 ): Promise<ClearResult> {
   const { taken } = peer.outbox
   if (call?.isRepeated === true) {
@@ -52,7 +45,6 @@ export async function clearLists(
         peer.run.calls.advanced()
         // A clear takes many commits, so its mark can only say that it has begun.
         if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
-        tell?.({ list, entries: page.entries.map(({ item, siblings }) => ({ item, siblings })) })
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++
         })

@@ -36,7 +36,7 @@ import { OfflineLists } from '../watch/offline-lists.ts'
 import type { OfflineNews, RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
 import { listChanges } from './changes.ts'
-import { clearLists, type ClearedPage } from './clear.ts'
+import { clearLists } from './clear.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { MemberCode } from './member-code.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
@@ -115,8 +115,8 @@ export function serviceOf(peer: Lifecycle) {
       keys: readonly BatchKey[],
       request: Request
     ) => peer.requests.batch({ keys, back: caller.back }, served(request, caller)),
-    clear: (caller: ToldCaller<ClearedPage>, lists: readonly Uint8Array[], request: Request) =>
-      clearLists(peer, lists, served(request, caller), telling(caller)),
+    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
+      clearLists(peer, lists, served(request, caller)),
     hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>
       peer.requests.hurry(key, made, calls),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {

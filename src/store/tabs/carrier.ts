@@ -297,13 +297,12 @@ function writes(tab: Tab): Careful {
       )
       return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
-    clear: ({ back = ignore }, lists, request) => {
+    clear: (_, lists, request) => {
       // A clear is a write, so it must not be repeated hours later. It has no request id of its
       // own.
       const clearing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('clear', [lists, asked], {
           ...waitOf(request),
-          attempt: () => back,
           requestId: () => '',
           beforeResending
         })

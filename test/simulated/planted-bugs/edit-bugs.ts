@@ -24,7 +24,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'undo-counts-anew',
     breaks: 'a counter that is put back counts twice beside a concurrent edit',
-    file: 'store/collections/data-types/removed-counts.ts',
+    file: 'store/collections/data-types/known-counts.ts',
     find: "name === '#' && old === undefined",
     replace: 'false',
     foundBy: 'simulated/scenarios/undo.test.ts'

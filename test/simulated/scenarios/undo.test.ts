@@ -9,7 +9,8 @@ import {
   number,
   record,
   text,
-  type Peer
+  type Peer,
+  type ValueOf
 } from '../../../src/entry/public.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 import { sample } from '../../setup/sample.ts'
@@ -101,6 +102,13 @@ describe.each([
       }
     ],
     [
+      'a clear and an update',
+      async peer => {
+        await today(peer).clear()
+        await today(peer).update('milk', now => now ?? milk)
+      }
+    ],
+    [
       'a move away and back by single calls',
       async peer => {
         await later(peer).put('milk', milk)
@@ -123,11 +131,94 @@ describe.each([
     expect(await amount()).toBe(2)
   })
 
-  test('a delete and a put of 5 leave 6', async () => {
+  test.each([5, 2])('a delete and a put of %i leave one more', async put => {
     const { act, amount } = await story()
     await act(0, peer => today(peer).delete('milk'))
-    await act(0, peer => today(peer).put('milk', { ...milk, amount: 5 }))
-    expect(await amount()).toBe(6)
+    await act(0, peer => today(peer).put('milk', { ...milk, amount: put }))
+    expect(await amount()).toBe(put + 1)
+  })
+
+  test.each<[string, number, Act]>([
+    ['puts it back', 4, peer => today(peer).put('milk', milk)],
+    ['puts 2 back', 3, peer => today(peer).put('milk', { ...milk, amount: 2 })],
+    ['updates it back', 4, peer => today(peer).update('milk', now => now ?? milk)]
+  ])('a delete, and another device that %s, leave %i', async (_, left, undo) => {
+    const { act, amount } = await story()
+    await act(0, peer => today(peer).delete('milk'))
+    await act(1, undo)
+    expect(await amount()).toBe(left)
+  })
+
+  test.each([0, 1])('a move to the trash, a reload and a restore by %i leave 4', async device => {
+    const trash = (peer: Peer) =>
+      peer.collection('trash', { of: record({ card, deletedBy: text() }) })
+    const { cluster, at, act, amount } = await story()
+    await act(0, async peer => {
+      await trash(peer).put('milk', { card: milk, deletedBy: 'Ada' })
+      await today(peer).delete('milk')
+    })
+    await cluster.restart(at(device))
+    await act(device, async peer => {
+      for (const { id, value } of (await trash(peer).entries()).entries) {
+        await today(peer).put(id, value.card)
+        await trash(peer).delete(id)
+      }
+    })
+    expect(await amount()).toBe(4)
+  })
+
+  test('a move that changes the count to 2, and a move back by another device, leave 3', async () => {
+    const { act, amount } = await story()
+    await act(0, move(today, later, 2))
+    await act(1, move(later, today, 2))
+    expect(await amount()).toBe(3)
+  })
+})
+
+describe('a card in the maps of a board', () => {
+  const of = record({ open: map(card), done: map(card) })
+  const boards = (peer: Peer) => peer.collection('boards', { of })
+  const [open, done] = [
+    { open: { milk }, done: {} },
+    { open: {}, done: { milk } }
+  ]
+  const set = (board: ValueOf<typeof of>) => (peer: Peer) =>
+    boards(peer).update('board', () => board)
+  const read = (peer: Peer) => boards(peer).get('board')
+
+  test.each([0, 1])('counts once if it is moved away, and back by %i', async device => {
+    const { cluster, at, act, end } = await devices(set(open), read)
+    await cutOff(cluster, at(2))
+    await act(2, set({ ...open, open: { milk: { ...milk, amount: 4 } } }))
+    await act(0, set(done))
+    await cluster.restart(at(device))
+    await act(device, set(open))
+    expect((await end(read)).value?.open['milk']?.amount).toBe(4)
+  })
+
+  test('counts once if two devices make the same move', async () => {
+    const { cluster, at, act, end } = await devices(set(open), read)
+    await cutOff(cluster, at(2))
+    for (const device of [0, 2]) await act(device, set(done))
+    expect((await end(read)).value).toEqual(done)
+  })
+
+  test('counts once if two devices that saw it leave make the same move back', async () => {
+    const { cluster, at, act, end } = await devices(set(open), read)
+    await act(0, set(done))
+    await act(2, read)
+    await cutOff(cluster, at(2))
+    for (const device of [0, 2]) await act(device, set(open))
+    expect((await end(read)).value).toEqual(open)
+  })
+
+  test('adds up with what its first writer counts meanwhile where it is moved to', async () => {
+    const { cluster, at, act, end } = await devices(set({ open: {}, done: {} }), read)
+    await act(2, set(open))
+    await cutOff(cluster, at(2))
+    await act(0, set(done))
+    await act(2, set({ ...open, done: { milk: { ...milk, amount: 1 } } }))
+    expect((await end(read)).value?.done['milk']?.amount).toBe(4)
   })
 })
 
@@ -182,6 +273,7 @@ test.each<[string, number, (peer: Peer) => Promise<unknown>]>([
   ['put it back', 3, peer => likes(peer).put('post', 3)],
   ['put 0', 0, peer => likes(peer).put('post', 0)],
   ['put 1', 2, peer => likes(peer).put('post', 1)],
+  ['add 3', 6, peer => likes(peer).update('post', (count = 0) => count + 3)],
   ['add 5', 10, peer => likes(peer).update('post', (count = 0) => count + 5)]
 ])('two devices that each delete a count of 3 and then %s leave %i', async (_, left, again) => {
   const { cluster, at, act, end } = await devices(
@@ -217,49 +309,126 @@ function likes(peer: Peer) {
   return peer.collection('likes', { of: counter() })
 }
 
-test.each(Array.from({ length: sample(40) }, (_, seed) => seed + 1))(
-  'in the random history %i of undos, moves, ticks and cuts, the amount stays 3',
-  async seed => {
-    const random = prng(seed)
-    const listOf = (peer: Peer, index: number) =>
-      peer.collection('cards', { of: card }).in(`list ${index}`)
-    // A browser that is cut off may not know that the other list is empty.
-    const read = (peer: Peer, index: number) =>
-      listOf(peer, index)
-        .entries()
-        .catch((error: unknown) => {
+type Card = ValueOf<typeof card>
+
+/** Two places for one card. */
+interface Board {
+  /** What each place has. `null` if the device does not know. */
+  read(peer: Peer): Promise<readonly (Card | undefined | null)[]>
+  update(peer: Peer, at: number, change: (old: Card) => Card): Promise<unknown>
+  remove(peer: Peer, at: number): Promise<unknown>
+  put(peer: Peer, at: number, value: Card): Promise<unknown>
+  /** In one call. */
+  move(peer: Peer, from: number, value: Card): Promise<unknown>
+}
+
+const listOf = (peer: Peer, at: number) => peer.collection('cards', { of: card }).in(`list ${at}`)
+
+const twoLists: Board = {
+  read: peer =>
+    Promise.all(
+      [0, 1].map(at =>
+        listOf(peer, at)
+          .entries()
+          .then(
+            ({ entries }) => entries[0]?.value,
+            (error: unknown) => {
+              expect(error).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+              return null
+            }
+          )
+      )
+    ),
+  update: (peer, at, change) => listOf(peer, at).update('milk', old => old && change(old)),
+  remove: (peer, at) => listOf(peer, at).delete('milk'),
+  put: (peer, at, value) => listOf(peer, at).put('milk', value),
+  move: (peer, from, value) =>
+    peer.batch(batch => {
+      batch.put(listOf(peer, 1 - from), 'milk', value)
+      batch.delete(listOf(peer, from), 'milk')
+    })
+}
+
+const boardsOf = (peer: Peer) => peer.collection('boards', { of: map(map(card)) })
+
+const twoMaps: Board = {
+  read: peer =>
+    boardsOf(peer)
+      .get('board')
+      .then(
+        ({ value }) => [0, 1].map(at => value?.[at]?.['milk']),
+        (error: unknown) => {
           expect(error).toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
-          return { entries: [] }
+          return [null, null]
+        }
+      ),
+  update: (peer, at, change) =>
+    boardsOf(peer).update('board', old => ({
+      ...old,
+      [at]: { milk: change(old?.[at]?.['milk'] ?? expect.unreachable()) }
+    })),
+  remove: (peer, at) => boardsOf(peer).update('board', old => ({ ...old, [at]: {} })),
+  put: async (peer, at, value) => {
+    const { value: old } = await boardsOf(peer).get('board')
+    await boardsOf(peer).put('board', { ...old, [at]: { milk: value } })
+  },
+  move: (peer, from, value) =>
+    boardsOf(peer).update('board', () => ({ [from]: {}, [1 - from]: { milk: value } }))
+}
+
+describe.each([
+  { kind: 'lists', board: twoLists },
+  { kind: 'maps', board: twoMaps }
+])('a card in two $kind', ({ board }) => {
+  test.each(Array.from({ length: sample(40) }, (_, seed) => seed + 1))(
+    'has each increment once in the random history %i of undos, moves, reloads and cuts',
+    async seed => {
+      const random = prng(seed)
+      const { cluster, at, act, end } = await devices(
+        peer => board.put(peer, 0, { ...milk, amount: 1 }),
+        peer => board.read(peer)
+      )
+      // Each increment has a digit of its own in base 4, which says how often it has counted.
+      let increments = 1
+      const mustCountOnce = (cards: readonly (Card | undefined | null)[]): void => {
+        for (const each of cards) expect((each?.amount ?? 0).toString(4)).toMatch(/^[01]+$/)
+      }
+      for (let step = 0; step < 15; step++) {
+        const [device, kind] = [random.below(3), random.below(8)]
+        if (kind === 5)
+          cluster.partition(
+            [at(device)],
+            cluster.peers.filter(p => p !== at(device))
+          )
+        if (kind === 6) cluster.heal()
+        if (kind === 7) await cluster.restart(at(device))
+        await act(device, async peer => {
+          const cards = await board.read(peer)
+          mustCountOnce(cards)
+          const from = cards.findIndex(Boolean)
+          const value = cards[from]
+          if (!value) return
+          if (kind < 2) {
+            const more = 4 ** increments++
+            await board.update(peer, from, old => ({ ...old, amount: old.amount + more }))
+          }
+          if (kind === 2) {
+            await board.remove(peer, from)
+            await board.put(peer, from, value)
+          }
+          // A put over another card would set that one's count.
+          if (cards[1 - from] !== undefined) return
+          if (kind === 3) await board.move(peer, from, value)
+          if (kind === 4) {
+            await board.put(peer, 1 - from, value)
+            await board.remove(peer, from)
+          }
         })
-    const both = (peer: Peer) => Promise.all([read(peer, 0), read(peer, 1)])
-    const { cluster, at, act, end } = await devices(peer => listOf(peer, 0).put('milk', milk), both)
-    const amounts = new Set<number>()
-    for (let step = 0; step < 15; step++) {
-      const [device, kind] = [random.below(3), random.below(5)]
-      if (kind === 3)
-        cluster.partition(
-          [at(device)],
-          cluster.peers.filter(p => p !== at(device))
-        )
-      if (kind === 4) cluster.heal()
-      await act(device, async peer => {
-        const lists = await both(peer)
-        const from = lists.findIndex(({ entries }) => entries.length > 0)
-        const value = lists[from]?.entries[0]?.value
-        if (value === undefined) return
-        amounts.add(value.amount)
-        const list = listOf(peer, from)
-        if (kind === 0) await list.update('milk', old => old && { ...old, done: !old.done })
-        if (kind === 1 && (await list.delete('milk')).existed) await list.put('milk', value)
-        if (kind === 2)
-          await peer.batch(batch => {
-            batch.put(listOf(peer, 1 - from), 'milk', value)
-            batch.delete(list, 'milk')
-          })
-      })
+      }
+      const last = await end(peer => board.read(peer))
+      mustCountOnce(last)
+      const inEither = last.reduce((all, each) => all | (each?.amount ?? 0), 0)
+      expect(inEither.toString(4)).toBe('1'.repeat(increments))
     }
-    for (const { entries } of await end(both))
-      for (const { value } of entries) amounts.add(value.amount)
-    expect([...amounts]).toEqual([3])
-  }
-)
+  )
+})

@@ -24,9 +24,8 @@ import {
 } from '../../../core/limits.ts'
 import { RecentMap } from '../../../core/containers/recent-map.ts'
 import type { Random } from '../../../ports/random.ts'
-import type { DotNode, Dotted } from '../../api/data-types.ts'
+import type { Dotted } from '../../api/data-types.ts'
 import { utf8 } from '../../../support/text.ts'
-import type { DotStore } from './dot-store.ts'
 
 export interface EditDot {
   readonly actor: string
@@ -55,8 +54,6 @@ export interface Writer {
   hasSucceeded(dot: EditDot): boolean
   /** Says that the call of this edit has succeeded. */
   noteSuccess(): void
-  /** What the edit has made of the tree `before`, with the counts of `removed-counts.ts`. */
-  withCountsPutBack?(before: DotNode | undefined, after: DotStore): DotStore
 }
 
 /** What the edit of a store needs of its writer. */

@@ -9,13 +9,17 @@ import { emptyNode, type DotStore } from './dot-store.ts'
 import { traceOf, withRemovalsNoted } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
-/** The store after the write. If nothing is `stored` yet, the new store has this `version`. */
+/**
+ * The store after the write. If nothing is `stored` yet, the new store has this `version`.
+ * `withCarriedCounts` gives new counters the counts of `known-counts.ts`.
+ */
 export function edited<Value>(
   type: DataType<Value>,
   stored: DotStore | undefined,
   version: number,
   value: Value,
-  writer: EditWriter
+  writer: EditWriter,
+  withCarriedCounts = (after: DotStore) => after
 ): DotStore {
   const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots
@@ -36,6 +40,6 @@ export function edited<Value>(
   // trace, and begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
-  const after = withAttempt(before, { version: before.version, seen, root }, dot, writer)
-  return (type.needsDots ? writer.withCountsPutBack?.(stored?.root, after) : undefined) ?? after
+  const after = withCarriedCounts({ version: before.version, seen, root })
+  return withAttempt(before, after, dot, writer)
 }
