@@ -108,7 +108,9 @@ test('a page that names no cluster keeps rendered rows from a user who signs out
   const open = await browserAt(url)
   const page = { cookie: '' }
   const document = Object.defineProperty({}, 'cookie', {
-    set: (line: string) => line.includes('signing-out') && (page.cookie = line.split(';')[0] ?? '')
+    set(line: string) {
+      if (line.includes('signing-out')) page.cookie = line.split(';', 1).join()
+    }
   })
   const session = await open(() => Promise.reject(new Error('offline')))
   const login = () => mesh.login(new Request(url, { headers: page }), undefined)
