@@ -3,12 +3,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { meshPath, peerListPath } from '../session/mesh-paths.ts'
+import { meshPath } from '../session/mesh-paths.ts'
 
 export interface Takers {
   readonly isOwnPath: (path: string) => boolean
   readonly request: (request: IncomingMessage, response: ServerResponse) => void
   readonly webSocket: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+  readonly stop: () => Promise<void>
 }
 
 const finishedResponses = 'http.server.response.finish'
@@ -18,7 +19,9 @@ export class NodeServers {
   /** For each server, whether its plain requests are taken too. */
   readonly #servers = new WeakMap<Server, boolean>()
   readonly #sockets = new Set<Duplex>()
-  /** The hosts whose answers with the list of peers are on their way out. */
+  /** The open servers of frameworks, which were found by their requests. */
+  readonly #found = new Set<Server>()
+  /** The hosts for which an answer of the handler is on its way out. */
   readonly #expected = new RecentMap<string, true>(64)
   #isClosed = false
 
@@ -30,14 +33,15 @@ export class NodeServers {
   attach(server: Server): void {
     this.#takeWebSockets(server)
     this.#servers.set(server, true)
+    this.#found.delete(server)
   }
 
   /**
    * Next.js and SvelteKit give a route neither a WebSocket nor their server. But a peer asks for the
-   * list of peers before each WebSocket, and Node.js tells which server has sent that answer.
+   * list of peers before each WebSocket, and Node.js tells which server has sent an answer.
    */
-  expectWebSocket(host: string): void {
-    this.#expected.set(host, true)
+  findServerOf({ headers, url }: Request): void {
+    this.#expected.set(headers.get('host') ?? new URL(url).host, true)
   }
 
   close(): void {
@@ -49,7 +53,9 @@ export class NodeServers {
   readonly #finished = (message: unknown): void => {
     const { request, server } = message as { request: IncomingMessage; server: Server }
     const { host = '' } = request.headers
-    if (pathOf(request) === peerListPath && this.#expected.take(host)) this.#takeWebSockets(server)
+    if (!this.#takers.isOwnPath(pathOf(request)) || !this.#expected.take(host)) return
+    if (!this.#servers.has(server)) this.#found.add(server)
+    this.#takeWebSockets(server)
   }
 
   /**
@@ -74,11 +80,28 @@ export class NodeServers {
     }
     // Node.js tells of an upgrade only if somebody listens.
     if (!server.listeners('upgrade').includes(refuseIfAlone)) server.on('upgrade', refuseIfAlone)
-    // The server would wait for its WebSockets for ever, and `next start` with it.
     server.close = callback => {
+      if (this.#found.delete(server) && this.#found.size === 0) {
+        const closed = new Promise<Error | undefined>(resolve => void close(resolve))
+        void this.#stopWith(server, closed, callback)
+        return server
+      }
+      // The server would wait for its WebSockets for ever.
       for (const socket of sockets) socket.destroy()
       return close(callback)
     }
+  }
+
+  /** On SIGTERM, `next start` closes its server and then exits, and tells the app of neither. */
+  async #stopWith(
+    server: Server,
+    closed: Promise<Error | undefined>,
+    tellClosed: ((error?: Error) => void) | undefined
+  ): Promise<void> {
+    await this.#takers.stop().catch(() => undefined)
+    // A device would keep a connection busy with its attempts to come back.
+    server.closeIdleConnections()
+    tellClosed?.(await closed)
   }
 
   #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {

@@ -17,7 +17,6 @@ export interface RouteParts {
   readonly takesAllDevices: boolean
   readonly rules: () => Rules
   readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
-  readonly expectWebSocket: (host: string) => void
 }
 
 const uncached = { 'cache-control': 'no-store' }
@@ -50,7 +49,7 @@ export class Routes {
     if (pathname === healthPath)
       return new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
     if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
-    if (pathname === peerListPath) return this.#peerList(request)
+    if (pathname === peerListPath) return this.#peerList()
     if (this.#knowsOtherData(request))
       return fail(
         503,
@@ -69,8 +68,7 @@ export class Routes {
   }
 
   /** It names this peer and no address, so a device dials the URL that it has asked. */
-  #peerList({ headers, url }: Request): Response {
-    this.#parts.expectWebSocket(headers.get('host') ?? new URL(url).host)
+  #peerList(): Response {
     const missesUpgrades = performance.now() - this.#missedUpgradeAtMs < missedUpgradeMs
     return Response.json(
       { join: [`/p2p/${this.#parts.peerId}`], ...(missesUpgrades && { missesUpgrades }) },

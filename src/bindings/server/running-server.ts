@@ -51,13 +51,13 @@ export class RunningServer {
       authority,
       takesAllDevices,
       rules,
-      state: () => this.#state(),
-      expectWebSocket: host => this.#servers.expectWebSocket(host)
+      state: () => this.#state()
     })
     this.#servers = new NodeServers({
       isOwnPath,
       request: nodejsListener<IncomingMessage>(handle),
-      webSocket: (...upgrade) => store.passWebSocket(...upgrade)
+      webSocket: (...upgrade) => store.passWebSocket(...upgrade),
+      stop: () => this.app.stop()
     })
     this.app = {
       peer,
@@ -67,7 +67,11 @@ export class RunningServer {
       get actions() {
         return rules().actions
       },
-      handle,
+      handle: async (request, extra) => {
+        const response = await handle(request, extra)
+        this.#servers.findServerOf(request)
+        return response
+      },
       attach: server => this.#servers.attach(checkedServer(server)),
       login: (request, extra) => rules().sessions.login(request, extra),
       renew: user => rules().sessions.renew(user),

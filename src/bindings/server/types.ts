@@ -91,8 +91,8 @@ export interface AppServer<Extra = void> {
   attach(this: void, server: Server): void
   /**
    * Answers a request below `/mesh`, and never rejects. Use it in place of `attach` where a
-   * framework owns the server. That server then passes on the WebSockets by itself. `extra` goes to
-   * `login`.
+   * framework owns the server. That server then passes on the WebSockets by itself, and closing it
+   * calls `stop`. `extra` goes to `login`.
    *
    * @example const response = await mesh.handle(new Request('http://localhost/mesh/health'))
    */

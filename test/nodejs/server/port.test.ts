@@ -5,7 +5,9 @@ import { connect, createServer as createTcpServer, type AddressInfo, type Socket
 import { PassThrough } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
+import { z } from 'zod'
 import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.nodejs.ts'
+import { defineAction } from '../../../src/entry/actions.ts'
 import { nodejsListener } from '../../../src/entry/http.ts'
 import { passWebSocket } from '../../../src/platforms/nodejs/app/web-sockets.ts'
 import { errorOf } from '../../setup/peers.ts'
@@ -22,6 +24,37 @@ test('a server that only has the handler passes on the WebSockets, and can still
   const closed = once(server.close(), 'close')
   server.closeAllConnections()
   await closed
+})
+
+test("a framework's server closes only after running actions have ended", async () => {
+  const [begun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const apply = () => (begun.resolve(), mayEnd.promise)
+  const actions = () => ({ slow: defineAction({ input: z.null(), decide: () => null, apply }) })
+  const { mesh } = await backEnd({ actions })
+  const { server, url } = await listening(createServer(nodejsListener(mesh.handle)))
+  await (await (await browserAt(url))()).actions.send('slow', null)
+  await begun.promise
+  const health = async () => (await mesh.handle(new Request(`${url}/mesh/health`), null)).text()
+
+  const healthOnceClosed = new Promise(resolve => server.close(() => resolve(health())))
+  expect(await health()).toBe('stopping\n')
+  mayEnd.resolve()
+
+  expect(await healthOnceClosed).toBe('stopped\n')
+})
+
+test('behind a balancer, a health check is enough for a server to take WebSockets', async () => {
+  const { mesh } = await backEnd()
+  const serve = () => listening(createServer(nodejsListener(mesh.handle)))
+  const [first, second] = [await serve(), await serve()]
+  for (const { url } of [first, second]) await (await fetch(`${url}/mesh/health`)).text()
+  // The back end goes on for as long as it has a server.
+  await new Promise(resolve => first.server.close(resolve))
+
+  const socket = new WebSocket(`ws://127.0.0.1:${second.port}/mesh/`)
+  await once(socket, 'open')
+  socket.terminate()
+  expect((await fetch(`${second.url}/mesh/health`)).status).toBe(200)
 })
 
 test("the app's own WebSockets go on, and without any, others are refused", async () => {
