@@ -244,7 +244,7 @@ export function filesHandler<Extra = void>(
   }
 
   const answered = answering<Extra>(
-    (request, extra) => answer(request, extra).catch((error: unknown) => deleted(request, error)),
+    (request, extra) => answer(request, extra).catch((error: unknown) => failed(request, error)),
     settings,
     USUAL
   )
@@ -308,8 +308,11 @@ function isEmbeddedBy({ headers }: Request, origins: readonly string[]): boolean
   return origins.includes(URL.parse(headers.get('referer') ?? '')?.origin ?? '')
 }
 
-/** The answer for a deleted file. Any other error is thrown again. */
-function deleted({ url }: Request, thrown: unknown): Response {
+/** The answer for a deleted file, or a body that a framework refuses. Others are thrown again. */
+function failed({ url }: Request, thrown: unknown): Response {
+  // SvelteKit breaks off a body of over 512 kB. A bare 413, as from a proxy, gets smaller parts.
+  if (!isStoreError(thrown) && Reflect.get(Object(thrown), 'status') === 413)
+    return new Response(null, { status: 413 })
   if (!isStoreError(thrown) || !isDeletedError(thrown)) throw thrown
   // A device of an earlier release knows only 404.
   const status = new URL(url).searchParams.has('type') ? 410 : 404

@@ -211,7 +211,7 @@ function offsetIn(request: Request): number {
 
 /**
  * The body. It ends early if the client breaks off or falls silent, which the storage notices. Any
- * other error is the app's to mend, such as a body parser or a framework's limit on bodies.
+ * other error is passed on, such as that of a body parser or of a framework's limit on bodies.
  */
 async function* partsOf(
   { body, bodyUsed, signal }: Request,
