@@ -44,6 +44,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'SvelteKit renders rows on its server, and the page goes on from them',
     needsBuild: true
   },
+  'next-js': {
+    script: 'next-js/run.ts',
+    shows: 'the guide to Next.js works as printed, under next dev and next start',
+    needsBuild: true
+  },
   fuzz: { script: 'fuzz/run.ts', shows: 'decoders refuse damaged input with a typed error' },
   crash: {
     script: 'crash/run.ts',

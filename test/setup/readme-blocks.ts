@@ -32,8 +32,13 @@ export interface Block {
  * compiles the examples in the generated parts of the reference.
  */
 export function readmeBlocks(): readonly Block[] {
-  // The code of these belongs to the starter, and each has a test that follows it there.
-  const followed = ['docs/tutorial.md', 'docs/going-to-production.md', 'docs/guides/passwords.md']
+  // The code of these belongs to a whole app, and each has a test that follows it there.
+  const followed = [
+    'docs/guides/next-js.md',
+    'docs/tutorial.md',
+    'docs/going-to-production.md',
+    'docs/guides/passwords.md'
+  ]
   return pages
     .filter(page => !followed.includes(page))
     .flatMap(page =>

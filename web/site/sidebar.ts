@@ -22,6 +22,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   ],
   Pages: [
     ['React', 'docs/guides/react.md'],
+    ['Next.js', 'docs/guides/next-js.md'],
     ['Svelte and Vue', 'docs/guides/svelte-and-vue.md'],
     ['Rendering on a server', 'docs/guides/server-rendering.md'],
     ['Queries', 'docs/guides/queries.md'],

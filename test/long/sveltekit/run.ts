@@ -1,41 +1,38 @@
 /**
- * `npm run long -- sveltekit`: follows `docs/guides/server-rendering.md` with SvelteKit, in Chromium.
- * It installs SvelteKit from the npm registry into a temporary folder, and uses loopback only.
+ * `npm run long -- sveltekit`: follows `docs/guides/server-rendering.md` and `server.md` with
+ * SvelteKit, in Chromium. It installs SvelteKit from the npm registry into a temporary folder, and
+ * uses loopback only.
  */
-import { symlinkSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { RequestHandler } from 'express'
 import { chromium } from 'playwright'
 import { Shell } from '../../setup/followed-page.ts'
+import { installProject } from '../../setup/installed.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { projectFolder } from '../../setup/project.ts'
 import { renderedSite } from '../../setup/rendered-site.ts'
 import { renderedStory } from '../../setup/rendered-story.ts'
+import { tryMountedServer } from './mounted-server.ts'
 
 const packages =
   '@sveltejs/kit@3 @sveltejs/adapter-node@6 @sveltejs/vite-plugin-svelte@7 svelte@5 vite@8'
 const config = `import adapter from '@sveltejs/adapter-node'
 import { sveltekit } from '@sveltejs/kit/vite'
-export default {
-  plugins: [sveltekit({ adapter: adapter({ precompress: false }) })],
-  // Vite would bundle a linked package, as it does no installed one.
-  ssr: { external: ['dynamesh'] }
-}`
+export default { plugins: [sveltekit({ adapter: adapter({ precompress: false }) })] }`
 
+const project = installProject()
 const site = await renderedSite()
-const at = (path: string): string => join(site.folder, path)
+const at = (path: string): string => join(project.folder, path)
 try {
   site.saveGuide(at('src/routes'))
-  writeFileSync(at('package.json'), '{ "type": "module" }')
   writeFileSync(at('vite.config.js'), config)
   writeFileSync(
     at('src/app.html'),
     '<!doctype html><head><meta charset="utf-8">%sveltekit.head%</head><body><div>%sveltekit.body%</div></body>'
   )
-  await new Shell(site.folder, `npm install --save-dev ${packages}`).succeeds()
-  symlinkSync(projectFolder, at('node_modules/dynamesh'))
-  await new Shell(site.folder, 'npm pkg set dependencies.dynamesh="*"; npx vite build').succeeds()
+  await new Shell(project.folder, `npm install --save-dev ${packages}`).succeeds()
+  await new Shell(project.folder, 'npm pkg set type=module; npx vite build').succeeds()
   const built = (await import(pathToFileURL(at('build/handler.js')).href)) as {
     handler: RequestHandler
   }
@@ -46,6 +43,8 @@ try {
     await step()
     console.log(`ok: ${title}`)
   }
+  await tryMountedServer(project.folder, browser)
 } finally {
   await site.close()
+  project.dispose()
 }
