@@ -30,12 +30,15 @@ const folder = mkdtempSync(join(tmpdir(), 'dynamesh-tutorial-'))
 const app = join(folder, 'my-app')
 const steps = stepsOf('docs/tutorial.md')
 const followed = new Set<Step>()
-const [devPort = 0, previewPort = 0] = await freePorts('127.0.0.1', 2)
-const url = `http://localhost:${devPort}`
+const [port = 0] = await freePorts('127.0.0.1', 1)
+const url = `http://localhost:${port}`
 let server: Shell | undefined
 let browser: Browser
 let ada: TaskWindow
 let ben: TaskWindow
+let ofSampleUser: unknown
+
+const databases = (): Promise<unknown> => ada.page.evaluate(() => indexedDB.databases())
 
 function blocksOf(number: number, isShell: boolean): readonly Step[] {
   const blocks = steps.filter(
@@ -47,7 +50,7 @@ function blocksOf(number: number, isShell: boolean): readonly Step[] {
 
 const commandsOf = (number: number): string => blocksOf(number, true)[0]?.text ?? 'false'
 
-async function serve(commands: string, from = app, port = devPort): Promise<void> {
+async function serve(commands: string, from = app): Promise<void> {
   const started = (server = new Shell(from, commands, { PORT: String(port) }))
   await poll('the server', () => started.hasPrinted(`localhost:${port}`), 600_000)
 }
@@ -71,6 +74,18 @@ async function logIn(user: string): Promise<TaskWindow> {
   await window.page.goto(url, { waitUntil: 'commit' })
   await window.page.getByRole('link', { name: `Log in as ${user}` }).click()
   return window
+}
+
+/** A WAV file with 8,000 bytes for each second. */
+function silence(seconds: number): Buffer {
+  const file = Buffer.alloc(44 + 8000 * seconds, 128)
+  file.write('RIFF....WAVEfmt ')
+  for (const [index, word] of [16, 0x1_0001, 8000, 8000, 0x8_0001].entries())
+    file.writeUInt32LE(word, 16 + 4 * index)
+  file.write('data', 36)
+  file.writeUInt32LE(file.length - 8, 4)
+  file.writeUInt32LE(file.length - 44, 40)
+  return file
 }
 
 beforeAll(async () => {
@@ -178,18 +193,17 @@ test('the new rule refuses a task that is done', async () => {
   expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('1 passed')
 })
 
-test('the routes refuse who is not logged in, and the key is not served', async () => {
+test('the routes refuse who is not logged in, and the data folder is not served', async () => {
   const status = async (path: string, headers: Record<string, string>, method = 'GET') =>
     (await fetch(`${url}${path}`, { method, headers })).status
-  const cookie = 'sample-user=ben'
-  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ada' }, 'POST')).toBe(401)
-  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ada', cookie }, 'POST')).toBe(
-    401
-  )
-  expect(await status('/api/mesh/tickets/any', { cookie }, 'POST')).toBe(400)
-  expect(await status('/api/mesh/tickets/any', { 'dynamesh-user': 'ben', cookie }, 'POST')).toBe(
-    400
-  )
+  const cookies = await ben.page.context().cookies()
+  const cookie = cookies.map(({ name, value }) => `${name}=${value}`).join('; ')
+  const tickets = '/mesh/session/tickets/any'
+  expect(await status(tickets, { 'dynamesh-user': 'ada' }, 'POST')).toBe(401)
+  expect(await status(tickets, { 'dynamesh-user': 'ada', cookie }, 'POST')).toBe(401)
+  expect(await status(tickets, { cookie }, 'POST')).toBe(400)
+  expect(await status(tickets, { 'dynamesh-user': 'ben', cookie }, 'POST')).toBe(400)
+  expect(await status(`/@fs${app}/data/dev-accounts.secret`, {})).toBe(403)
   expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
 })
 
@@ -201,46 +215,55 @@ test('signing out asks about a refused action, and leaves no task and no login',
   expect((await asked).message()).toMatch(/not saved: [12]\./)
   await (await asked).accept()
   await ben.sees('Sample login')
-  const databases = await page.evaluate(() => indexedDB.databases())
-  expect([databases, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
-  expect((await getAs(page, `${url}/api/mesh`)).status()).toBe(401)
+  const left = await page.evaluate(() => indexedDB.databases())
+  expect([left, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
+  expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
 })
 
-test('the sample login does not reach production', async () => {
-  const proxied = await fetch(`${url}/login`, { headers: { 'x-forwarded-for': '127.0.0.1' } })
-  expect(proxied.status).toBe(403)
-  for (const [command, said] of [
-    ['npm start', 'There is no login yet'],
-    ['NODE_ENV=production node server/dev.ts', 'This server lets anybody log in']
-  ] as const) {
-    const refused = new Shell(app, command)
-    expect(await refused.ended).toBe(1)
-    expect(refused.output).toContain(said)
-  }
+test('the sample login serves no proxy, and development refuses to run as production', async () => {
+  const headers = { 'x-forwarded-for': '127.0.0.1' }
+  expect((await fetch(`${url}/login/ada`, { headers })).status).toBe(403)
+  const refused = new Shell(app, 'NODE_ENV=production npm run dev')
+  expect(await refused.ended).toBe(1)
+  expect(refused.output).toContain('anybody may log in as a sample user')
+})
+
+test('on the folder of development, production has no sample user, and a stranger signs up', async () => {
+  ofSampleUser = await databases()
+  await ben.page.close()
+  await server?.stop()
+  await ada.page.goto('about:blank')
+  mkdirSync(join(app, 'page/public/icons'), { recursive: true })
+  writeFileSync(join(app, 'page/public/icons/my logo, ü #1+2%.txt'), 'logo')
+  writeFileSync(join(app, 'page/public/lesson.wav'), silence(400))
+  followCode(app, stepsOf('docs/guides/passwords.md'))
+  await serve(commandsOf(7))
+  expect((await getAs(ada.page, `${url}/mesh/session`)).status()).toBe(401)
+  expect((await fetch(`${url}/login/ada`)).status).toBe(404)
+
+  await ada.page.goto(url, { waitUntil: 'commit' })
+  await ada.page.getByRole('link', { name: 'Sign up' }).click()
+  await ada.page.waitForURL('**/signup')
+  await ada.enter('ada@elsewhere.example', 'green tea', 'Ada Lovelace')
+  await ada.sees('Use your address at tasks.example.')
+  await ada.enter('ada@tasks.example', 'green tea', 'Ada Lovelace')
+  await ada.add('Lay the table')
+  await ada.press('Lay the table', 'Take')
+  await ada.sees('taken by Ada Lovelace')
+  await ada.sees('on the server')
 })
 
 test('the built app has its rows in the HTML, and no cache keeps them', async () => {
-  await ben.page.close()
-  await server?.stop()
-  mkdirSync(join(app, 'page/public/icons'), { recursive: true })
-  writeFileSync(join(app, 'page/public/icons/my logo, ü.txt'), 'logo')
-  await serve(commandsOf(7), app, previewPort)
-  const built = `http://localhost:${previewPort}`
-  const response = await getAs(ada.page, built)
+  const response = await getAs(ada.page, url)
   expect(response.headers()['cache-control']).toBe('private, no-store')
-  expect(await response.text()).toMatch(/taken by.*value="Bake a cake"/)
+  expect(await response.text()).toMatch(/>Ada Lovelace<.*taken by.*value="Lay the table"/)
   expect(await response.text()).not.toMatch(/<script(?! type=)|javascript:/)
-  expect(await (await fetch(built)).text()).not.toContain('Bake a cake')
-  await ada.page.goto(built)
-  await ada.add('Lay the table')
-  await ada.seesDone('Bake a cake')
-  await ada.sees('on the server')
-  await expect.poll(async () => (await getAs(ada.page, built)).text()).toContain('Lay the table')
+  expect(await (await fetch(url)).text()).not.toContain('Bake a cake')
   await ada.isInstalled()
   expect(
     await ada.page.evaluate(async () => [
-      await caches.match('/'),
-      await (await caches.match('/index.html'))?.text()
+      await caches.match('/', { ignoreSearch: true }),
+      await (await caches.match('/index.html', { ignoreSearch: true }))?.text()
     ])
   ).toEqual([undefined, expect.stringContaining('>Loading</main>')])
   expect(ada.complaints).toEqual([])
@@ -249,7 +272,7 @@ test('the built app has its rows in the HTML, and no cache keeps them', async ()
 test('the bundle of the app server is not served', async () => {
   expect(readFileSync(join(app, 'dist-server/render.js'), 'utf8')).toContain('renderToString')
   for (const folder of ['', '/server', '/dist-server']) {
-    const response = await fetch(`http://localhost:${previewPort}${folder}/render.js`)
+    const response = await fetch(`${url}${folder}/render.js`)
     expect(await response.text()).not.toContain('renderToString')
   }
 })
@@ -258,22 +281,49 @@ test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
   await ada.seesDone('Bake a cake')
-  expect(await ada.page.evaluate(async () => (await fetch('/icons/my logo, ü.txt')).text())).toBe(
-    'logo'
-  )
+  await ada.sees('taken by Ada Lovelace')
   await ada.add('Wash up')
   await ada.sees('waiting for the network')
   expect(ada.complaints).toEqual([])
 })
 
+test.each([
+  ['/icons/my logo, ü %231+2%25.txt', 'logo'],
+  ['/icons/my%20logo%2C%20%C3%BC%20%231%2B2%25.txt?v=2', 'logo'],
+  ['/login', 'offline'],
+  ['/api/auth/get-session', 'offline'],
+  ['/mesh/dynamesh.json', 'offline']
+])('without its server, %s gives: %s', async (path, expected) => {
+  const text = ada.page.evaluate(async asked => (await fetch(asked)).text(), path)
+  expect(await text.catch(() => 'offline')).toBe(expected)
+})
+
+test('a sound of several megabytes can seek without its server', async () => {
+  const second = await ada.page.evaluate(async () => {
+    const audio = new Audio('/lesson.wav')
+    const event = (name: string): Promise<unknown> =>
+      new Promise((resolve, reject) => {
+        audio.addEventListener(name, resolve)
+        audio.addEventListener('error', reject)
+      })
+    await event('loadedmetadata')
+    audio.currentTime = 390
+    await event('seeked')
+    return audio.currentTime
+  })
+  expect(second).toBe(390)
+})
+
 test('an open tab is offered a new version, and takes it with its unsent work', async () => {
   const { page } = ada
-  const other = await page.context().newPage()
-  await other.goto(`http://localhost:${previewPort}`)
-  const earlierScript = await other.locator('script[src]').getAttribute('src')
+  const [other, third] = [await page.context().newPage(), await page.context().newPage()]
+  for (const tab of [other, third]) {
+    await tab.goto(url)
+    await tab.getByText('waiting for the network').waitFor()
+  }
   const file = join(app, 'page/app.tsx')
   writeFileSync(file, readFileSync(file, 'utf8').replace('<h1>Our tasks', '<h1>Release 2'))
-  await serve(commandsOf(7), app, previewPort)
+  await serve(commandsOf(7))
   await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
   await ada.sees('A new version is there.')
   await server?.stop()
@@ -282,13 +332,14 @@ test('an open tab is offered a new version, and takes it with its unsent work', 
   await page.getByRole('button', { name: 'Update' }).click()
   await ada.sees('Release 2')
   await ada.task('Dry up').waitFor()
-  // The other tab runs the earlier version, and can still load its files.
-  expect(await other.evaluate(async path => (await fetch(path ?? '')).status, earlierScript)).toBe(
-    200
-  )
+  // The other tabs go on with the earlier version, until they are asked to or need a file of it.
   await other.getByRole('button', { name: 'Update' }).click()
-  await other.getByText('Release 2').waitFor()
-  await other.close()
+  await third.getByText('Our tasks').waitFor()
+  await third.evaluate(() => void dispatchEvent(new Event('vite:preloadError')))
+  for (const tab of [other, third]) {
+    await tab.getByText('Release 2').waitFor()
+    await tab.close()
+  }
 })
 
 test('leaving is held up while an edit is being saved, and no longer', async () => {
@@ -315,49 +366,35 @@ test('signing out without the server asks first, and ends the login at the next 
   await page.reload()
   await ada.sees('Signed out.')
   await page.goto('about:blank')
-  await serve('node server/dev.ts --preview', app, previewPort)
-  await page.goto(`http://localhost:${previewPort}`, { waitUntil: 'commit' })
-  await ada.sees('Sample login')
-  expect(await page.evaluate(() => indexedDB.databases())).toEqual([])
-  expect((await getAs(page, `http://localhost:${previewPort}/api/mesh`)).status()).toBe(401)
+  await serve('npm start')
+  await page.goto(url, { waitUntil: 'commit' })
+  await page.getByRole('heading', { name: 'Log in' }).waitFor()
+  // The sample user's login has only ended, so her data stays.
+  expect(await databases()).toEqual(ofSampleUser)
+  expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
 })
 
-test('the login of docs/guides/passwords.md leads to the rows, without scripts', async () => {
+test('development removes the service worker of the built app', async () => {
   await server?.stop()
-  const [code, command] = stepsOf('docs/guides/passwords.md') as [Step, Step]
-  writeFileSync(join(app, code.file), code.text)
-  await serve(`${command.text.trim()} --preview`, app, previewPort)
-  const built = `http://localhost:${previewPort}`
-  const visitor = new TaskWindow(await browser.newPage({ javaScriptEnabled: false }))
-  const { page } = visitor
-  async function enter(name: string, password: string): Promise<void> {
-    await page.getByLabel('Name').fill('ada')
-    await page.getByLabel('Password').fill(password)
-    await page.getByRole('button', { name }).click()
-  }
-  await page.goto(built)
-  await page.locator('noscript a').click()
-  await enter('Sign up', 'green tea')
-  await visitor.seesDone('Bake a cake')
-
-  const cookies = await page.context().cookies()
-  await page.goto(`${built}/logout`)
-  await page.context().addCookies(cookies)
-  await enter('Sign up', 'black tea')
-  await visitor.sees('That name is taken.')
-  await enter('Log in', 'black tea')
-  await visitor.sees('Wrong name or password.')
-  expect((await getAs(page, `${built}/api/mesh`)).status()).toBe(401)
-  await enter('Log in', 'green tea')
-  await visitor.seesDone('Bake a cake')
+  await serve('npm run dev')
+  const { page } = ada
+  await page.goto(url, { waitUntil: 'commit' })
+  // The worker reloads the page as it ends, which may cut any of these calls off.
+  const isGone = async (): Promise<boolean> =>
+    (await navigator.serviceWorker.getRegistration()) === undefined
+  await poll('the end of the worker', () => page.evaluate(isGone).catch(() => false))
+  const goTo = (): Promise<unknown> => page.goto(`${url}/login/ada`, { waitUntil: 'commit' })
+  await poll('the login', () => goTo().then(Boolean, () => false))
+  await page.locator('script[src="/@vite/client"]').waitFor({ state: 'attached' })
+  await ada.seesDone('Bake a cake')
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {
   await server?.stop()
-  const holder = createServer().listen(devPort, 'localhost')
+  const holder = createServer().listen(port, '127.0.0.1')
   onTestFinished(() => void holder.close())
   await once(holder, 'listening')
-  const started = new Shell(app, 'npm run dev', { PORT: String(devPort) })
+  const started = new Shell(app, 'npm run dev', { PORT: String(port) })
   expect(await started.ended).toBe(1)
   expect(started.output).toContain('set the variable PORT')
 })

@@ -22,6 +22,18 @@ export class TaskWindow {
     return this.page.getByRole('listitem').filter({ has: this.page.locator(`[value="${title}"]`) })
   }
 
+  /** Fills in the form at `/signup` or `/login`, by keyboard. */
+  async enter(...fields: [email: string, password: string, name?: string]): Promise<void> {
+    const { keyboard } = this.page
+    await this.page.locator('[name=email]:focus').waitFor()
+    for (const text of fields) {
+      await keyboard.press('ControlOrMeta+a')
+      await keyboard.type(text ?? '')
+      await keyboard.press('Tab')
+    }
+    await Promise.all([this.page.waitForEvent('load'), keyboard.press('Enter')])
+  }
+
   async add(title: string): Promise<void> {
     await this.page.getByLabel('New task').fill(title)
     await this.page.getByRole('button', { name: 'Add' }).click()
@@ -32,7 +44,10 @@ export class TaskWindow {
   }
 
   async attachPhoto(title: string): Promise<void> {
-    await this.task(title).getByLabel('Photo').setInputFiles(join(projectFolder, 'docs/demo.png'))
+    // The field is disabled until the session has opened, and Playwright would set it all the same.
+    await this.task(title)
+      .locator('[type=file]:enabled')
+      .setInputFiles(join(projectFolder, 'docs/demo.png'))
   }
 
   async sees(text: string | RegExp): Promise<void> {

@@ -11,7 +11,7 @@ export const createCommand: Command = {
   name: 'create',
   summary: 'Write a small, whole app into a new folder.',
   description: [
-    'Writes a React page, an app server with a sample login, and a test. FOLDER must be new or empty, and its name becomes that of the cluster.',
+    'Writes a React page, an app server with a login, a Dockerfile and a test. FOLDER must be new or empty, and its name becomes that of the cluster.',
     'The app gets its own copy of this dynamesh, in vendor/dynamesh.tgz, which npm makes. docs/tutorial.md explains the app.'
   ],
   arguments: [{ name: 'FOLDER', required: true }],

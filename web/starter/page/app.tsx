@@ -2,7 +2,7 @@
 import { isStoreError } from 'dynamesh'
 import { useEdits, useEntries, useSyncState } from 'dynamesh/react'
 import { useEffect, useState } from 'react'
-import { takersOf, tasksOf, type FirstRows } from '../model.ts'
+import { namesOf, takersOf, tasksOf, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 import { Problems } from './problems.tsx'
 import { TaskRow } from './task-row.tsx'
@@ -20,7 +20,9 @@ export function App({ user, session, rows }: Props) {
   const { entries, isKnown, error } = useEntries(peer && tasksOf(peer), { initial: rows?.tasks })
   // One watch of the list is far cheaper than a `useEntry` in each row.
   const taken = useEntries(peer && takersOf(peer), { initial: rows?.takers }).entries
-  const takers = new Map(taken.map(({ id, value }) => [id, value]))
+  const named = useEntries(peer && namesOf(peer), { initial: rows?.names }).entries
+  const names = new Map(named.map(({ id, value }) => [id, value]))
+  const takers = new Map(taken.map(({ id, value }) => [id, names.get(value) || 'somebody']))
   const sync = useSyncState(session)
   // What the user did to the HTML before this script ran would be lost.
   const [isHydrated, setHydrated] = useState(rows === undefined)
@@ -38,7 +40,7 @@ export function App({ user, session, rows }: Props) {
       <header>
         <h1>Tasks</h1>
         <output>{sync}</output>
-        <a href='/login'>{user}</a>
+        <a href='/login'>{names.get(user) || 'Account'}</a>
         <button disabled={!session} onClick={() => session && signOut(session)}>
           Sign out
         </button>

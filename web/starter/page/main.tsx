@@ -9,3 +9,8 @@ const root = document.querySelector('#app') as HTMLElement
 const rows = takeRendered() as FirstRows | undefined
 if (rows) hydrateRoot(root, <Page rows={rows} />)
 else createRoot(root).render(<Page />)
+
+// A login lasts a week from its last use, if the page asks for it. Offline, the next hour will do.
+const extendLogin = () => void fetch('/api/auth/get-session').catch(() => {})
+extendLogin()
+setInterval(extendLogin, 3_600_000)

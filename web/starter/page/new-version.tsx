@@ -39,6 +39,9 @@ async function watchVersions(
   const timer = setInterval(ask, hourMs)
   signal.addEventListener('abort', () => clearInterval(timer))
   document.addEventListener('visibilitychange', ask, { signal })
+  // Once another tab has taken the new version, the files of this one are gone.
+  const reloadAtMissingFile = () => addEventListener('vite:preloadError', () => location.reload())
+  serviceWorker.addEventListener('controllerchange', reloadAtMissingFile, { signal })
 }
 
 /** Unsent work is on the disk, and while an edit is not there yet, the session holds a reload up. */

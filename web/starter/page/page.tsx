@@ -1,18 +1,19 @@
 /** Shows the app of the user who is logged in, or else leads to the login. */
 import { useSession } from 'dynamesh/session/react'
 import { useEffect } from 'react'
-import { cluster, type FirstRows } from '../model.ts'
+import type { FirstRows } from '../model.ts'
 import type { AppActions } from '../server/rules.ts'
 import { App } from './app.tsx'
 import { NewVersion } from './new-version.tsx'
 
 async function logOut() {
-  const response = await fetch('/logout', { redirect: 'manual' })
-  if (response.status >= 400) throw new Error(`/logout answered ${response.status}.`)
+  const headers = { 'content-type': 'application/json' }
+  const response = await fetch('/api/auth/sign-out', { method: 'POST', headers, body: '{}' })
+  if (!response.ok) throw new Error(`The sign-out was answered with ${response.status}.`)
 }
 
 export function Page({ rows }: { rows?: FirstRows }) {
-  const { session, login, error } = useSession<AppActions>({ cluster, url: '/api/mesh', logOut })
+  const { session, login, error } = useSession<AppActions>({ logOut })
   // When a login ends, unsent work stays in this browser for that user's next login.
   useEffect(() => {
     if (login === 'ended' || login === 'signed out') location.assign('/login')

@@ -1,57 +1,37 @@
-/**
- * Keeps the page's code, so that the app opens offline. dynamesh keeps the data. A new version takes
- * over when the user asks for it (`new-version.tsx`), or when all tabs are closed.
- */
+/** Sets up Workbox, which keeps the page's files, so that it opens offline. */
+import { addPlugins, precacheAndRoute, type PrecacheEntry } from 'workbox-precaching'
+import { createPartialResponse } from 'workbox-range-requests'
 
-/** TypeScript cannot load the types of a service worker beside those of a page. */
-declare const self: {
-  /** Set by `vite.config.ts`. */
-  build: { id: string; paths: string[] }
-  skipWaiting(): Promise<void>
-  addEventListener(type: string, listener: (event: WorkerEvent) => void): void
-}
+declare const self: { __WB_MANIFEST: PrecacheEntry[]; skipWaiting(): Promise<void> }
 
-interface WorkerEvent {
-  request: Request
-  waitUntil(work: Promise<unknown>): void
-  respondWith(response: Promise<Response>): void
-}
-
-const { id, paths } = self.build
-const cacheName = `page-${id}`
-/** Another tab may still be loading an earlier version, whose files the server no longer has. */
-const versionsKept = 4
-
-async function deleteOldVersions() {
-  const others = (await caches.keys()).filter(
-    name => name.startsWith('page-') && name !== cacheName
-  )
-  for (const name of others.slice(0, 1 - versionsKept)) await caches.delete(name)
-}
+addPlugins([
+  {
+    // A redirect leads to a login, which must not be kept in place of the page.
+    requestWillFetch: async ({ request }) => new Request(request, { redirect: 'error' }),
+    // A sound or a video seeks by asking for a range.
+    cachedResponseWillBeUsed: async ({ request, cachedResponse: kept }) =>
+      kept && request.headers.has('range') ? createPartialResponse(request, kept) : kept
+  }
+])
 
 /** A page may write one name in several ways, such as `a+b.pdf` and `a%2Bb.pdf`. */
-function spelledAsKept(pathname: string) {
-  try {
-    return encodeURI(decodeURIComponent(pathname)).replace(/[#?]/g, encodeURIComponent)
-  } catch {
-    return pathname
-  }
-}
+const escaped = (path: string) => path.replace(/[^\w/.%~-]/gu, encodeURIComponent)
 
-self.addEventListener('install', event => {
-  // The browser's own cache may have the files of the last version. And a redirect leads to a
-  // login, which must not be kept in place of the page.
-  const requests = paths.map(path => new Request(path, { cache: 'no-cache', redirect: 'error' }))
-  event.waitUntil(caches.open(cacheName).then(cache => cache.addAll(requests)))
-})
-self.addEventListener('message', event => event.waitUntil(self.skipWaiting()))
-self.addEventListener('activate', event => event.waitUntil(deleteOldVersions()))
-self.addEventListener('fetch', event => {
-  const { origin, pathname } = new URL(event.request.url)
-  // The server's answer to `/` has one user's rows, so only the empty page is kept.
-  const path = pathname === '/' ? '/index.html' : spelledAsKept(pathname)
-  const isOwn = paths.includes(path)
-  if (origin !== location.origin || !(isOwn || path.startsWith('/assets/'))) return
-  const kept = caches.match(path, { ...(isOwn && { cacheName }), ignoreVary: true })
-  event.respondWith(kept.then(response => response ?? fetch(event.request)))
-})
+// The server's answer to `/` has one user's rows, so `/` gets the empty `index.html`.
+precacheAndRoute(
+  self.__WB_MANIFEST.map(file => ({ ...file, url: escaped(file.url.replaceAll('%', '%25')) })),
+  {
+    cleanURLs: false,
+    ignoreURLParametersMatching: [/./],
+    urlManipulation: ({ url }) => [new URL(url.origin + escaped(url.pathname))]
+  }
+)
+
+// A new version takes over when the user asks for it (`new-version.tsx`), or all tabs are closed.
+addEventListener('message', () => void self.skipWaiting())
+
+/** The starter of dynamesh 0.4.0 kept its files in caches of its own. */
+async function deleteOldCaches() {
+  for (const name of await caches.keys()) if (name.startsWith('page-')) await caches.delete(name)
+}
+addEventListener('activate', () => void deleteOldCaches())

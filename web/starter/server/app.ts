@@ -1,38 +1,26 @@
-/** The app server, in development and in production: tickets, files and actions. */
-import type { Peer } from 'dynamesh'
-import { serveActions } from 'dynamesh/actions'
-import { filesHandler, folderStorage } from 'dynamesh/files/server'
-import { nodejsListener } from 'dynamesh/http'
-import { sessionHandler } from 'dynamesh/session/server'
-import express, { type Request, type Router } from 'express'
+/** The back end: the store, sessions, files and actions below `/mesh`, and the app's own routes. */
+import { startServer, type AppServer } from 'dynamesh/server'
+import { Router } from 'express'
+import { openLogin, type Login } from './login.ts'
 import { defineActions, grantsOf } from './rules.ts'
+import { data, isDevelopment } from './settings.ts'
 
-export interface Login {
-  /** Serves `/login`, which leads back to `/`, and `/logout`. */
-  routes: Router
-  /** The id of the user who is logged in, if there is one. */
-  userOf(request: Request): string | undefined | Promise<string | undefined>
-}
-
-export function startApp(peer: Peer, key: string, login: Login, uploadFolder: string) {
-  const sessions = sessionHandler<Request>({
-    peer,
-    key,
-    async login(_fetchRequest, request) {
-      const user = await login.userOf(request)
+export async function startApp() {
+  const starting: Promise<AppServer> = startServer({
+    cluster: 'my-app',
+    data,
+    async login(request) {
+      const user = await (await login).userOf(request)
       return user && { user, grants: grantsOf(user) }
-    }
+    },
+    actions: defineActions,
+    // Whoever may write a task may delete its photo, and not only the user who has added it.
+    files: { mayDelete: 'writers', fileBytesMax: 20_000_000 },
+    // In production, an empty folder may be a lost volume.
+    startAnew: isDevelopment || undefined
   })
-  const files = filesHandler({
-    storage: folderStorage(uploadFolder),
-    fileBytesMax: 20_000_000,
-    mayDelete: 'writers', // and not only the user who has added the file
-    login: sessions.login
-  })
-  const routes = express()
-    .use(login.routes)
-    .use('/api/mesh', nodejsListener(sessions))
-    .use('/files', nodejsListener(files))
-
-  return { routes, sessions, actions: serveActions(peer, defineActions(peer)) }
+  // The accounts are in the folder too, which another process may hold until the server has started.
+  const login: Promise<Login> = starting.then(({ peer }) => openLogin(peer))
+  const routes = Router().use((await login).routes)
+  return { mesh: await starting, routes }
 }

@@ -1,9 +1,68 @@
-/** The login in production. `npm start` refuses to run until you have written it. */
-import type { Login } from './app.ts'
+/** Accounts with passwords, by Better Auth. They are in the data folder, so a backup has them. */
+import { randomBytes } from 'node:crypto'
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { DatabaseSync } from 'node:sqlite'
+import { betterAuth, type BetterAuthOptions } from 'better-auth'
+import { createAuthMiddleware } from 'better-auth/api'
+import { getMigrations } from 'better-auth/db/migration'
+import { toNodeHandler } from 'better-auth/node'
+import type { Peer } from 'dynamesh'
+import { Router, text } from 'express'
+import { namesOf } from '../model.ts'
+import { loginPages } from './login-pages.ts'
+import { sampleLogin } from './sample-login.ts'
+import { data, isDevelopment, origin } from './settings.ts'
 
-export function createLogin(): Login {
-  throw new Error(
-    'There is no login yet. Write server/login.ts, as ' +
-      'node_modules/dynamesh/docs/guides/passwords.md shows.'
-  )
+export interface Login {
+  routes: Router
+  /** The id of the user who is logged in, if there is one. */
+  userOf(request: Request): Promise<string | undefined>
+}
+
+/** Development has accounts of its own, so its sample users never reach production. */
+const accounts = `${data}/${isDevelopment ? 'dev-accounts' : 'accounts'}`
+
+export async function openLogin(peer: Peer): Promise<Login> {
+  const database = new DatabaseSync(`${accounts}.db`, { timeout: 5000 })
+  chmodSync(`${accounts}.db`, 0o600)
+  const options: BetterAuthOptions = {
+    baseURL: origin,
+    database,
+    secret: secretIn(`${accounts}.secret`),
+    emailAndPassword: { enabled: true },
+    rateLimit: { enabled: true },
+    hooks: {
+      // Pages read the names from a collection, so they have them offline too.
+      after: createAuthMiddleware(async ({ context }) => {
+        const user = context.newSession?.user
+        if (user) await namesOf(peer).put(user.id, user.name.slice(0, 40)).catch(console.error)
+      })
+    }
+  }
+  await (await getMigrations(options)).runMigrations()
+  const auth = betterAuth(options)
+
+  const routes = Router()
+  if (isDevelopment) routes.use(await sampleLogin(auth))
+  routes.use((request, _response, next) => {
+    // The rate limit counts by this header. A visitor may send one too, and only proxies may.
+    request.headers['x-forwarded-for'] = request.ip ?? ''
+    next()
+  })
+  // Better Auth by itself would read a body of any size.
+  routes.all('/api/auth/*route', text({ type: () => true }), toNodeHandler(auth))
+  routes.use(loginPages(auth))
+
+  // The page extends a login, because only its own request gets the new cookie.
+  const query = { disableRefresh: true }
+  return {
+    routes,
+    userOf: async ({ headers }) => (await auth.api.getSession({ headers, query }))?.user.id
+  }
+}
+
+function secretIn(file: string) {
+  if (!existsSync(file) || readFileSync(file).length === 0)
+    writeFileSync(file, randomBytes(32).toString('hex'), { mode: 0o600, flush: true })
+  return readFileSync(file, 'utf8')
 }

@@ -1,33 +1,24 @@
-/** `npm start`: the app server in production. It joins your dynamesh servers, and stores no data. */
-import { authorityOf, createPeer, issueTicket } from 'dynamesh'
+/** Runs the app on one port. `npm run dev` adds the flag `--dev`, and `npm start` does not. */
+import { createServer } from 'node:http'
 import express from 'express'
-import { cluster } from '../model.ts'
 import { startApp } from './app.ts'
 import { builtPage } from './built-page.ts'
-import { createLogin } from './login.ts'
+import { host, isDevelopment, origin, port, proxies } from './settings.ts'
 
-function setting(name: string): string {
-  const value = process.env[name]
-  if (!value) throw new Error(`Set the environment variable ${name}.`)
-  return value
-}
+const app = await startApp()
+const site = express().set('trust proxy', proxies)
+const server = createServer(site)
+app.mesh.attach(server)
+site.use((request, response, next) => app.routes(request, response, next))
+if (isDevelopment) site.use(await (await import('./dev.ts')).livePage(server, app))
+else site.use(await builtPage(app.mesh))
 
-const login = createLogin()
-const key = setting('DYNAMESH_KEY')
-const peer = await createPeer({
-  cluster,
-  storage: 'memory',
-  weight: 0,
-  listen: [],
-  join: setting('DYNAMESH_JOIN').split(','),
-  authority: authorityOf(key),
-  ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+server.listen(port, host, () => console.log(`Open ${origin}`))
+server.on('error', ({ message }) => {
+  console.error(`${message}. Stop what uses the port, or set the variable PORT or HOST.`)
+  stop(1)
 })
 
-const { routes, sessions, actions } = startApp(peer, key, login, setting('UPLOAD_FOLDER'))
-routes.use(await builtPage(peer, sessions))
-routes.use(express.static('dist')).listen(Number(process.env['PORT'] ?? 3000), '127.0.0.1')
-
-// An action that is cut off would run again at the next app server.
-const stop = () => actions.stop().then(() => peer.leave())
-process.once('SIGTERM', () => void stop().finally(() => process.exit()))
+/** Lets running actions end. */
+const stop = (code: number) => void app.mesh.stop().then(() => process.exit(code))
+for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop(0))

@@ -8,8 +8,9 @@ import { takersOf } from '../model.ts'
 export function grantsOf(user: string): TicketGrant[] {
   return [
     { prefix: 'tasks', read: true, write: user !== 'guest' },
-    // Nobody may write this, so a rule can trust it. A user could forge any field of a task.
-    { prefix: 'takers', read: true }
+    // Nobody may write these, so a rule can trust them. A user could forge any field of a task.
+    { prefix: 'takers', read: true },
+    { prefix: 'names', read: true }
   ]
 }
 

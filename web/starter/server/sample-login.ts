@@ -1,32 +1,34 @@
-/** A login without passwords. Only `dev.ts` uses it, and it serves only this machine. */
+/** In development, a link logs you in as a sample user. Unlike real users, these have a name as id. */
+import type { Auth } from 'better-auth'
 import { Router, type Request } from 'express'
-import type { Login } from './app.ts'
 
 const users = ['ada', 'ben', 'guest']
 
-const page = `<!doctype html>
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>Log in</title>
-<body style="font: 1.1rem/2 system-ui; text-align: center; color-scheme: light dark">
-<h1>Sample login</h1>
+export const sampleLinks = `<h2>Sample login</h2>
 ${users.map(user => `<p><a href="/login/${user}">Log in as ${user}</a>`).join('')}`
 
-/** A proxy or a tunnel connects from this machine too, but it adds a header. */
-const isLocal = ({ socket, headers }: Request): boolean =>
+/** A proxy or a tunnel connects from this machine too, but it adds a header or has another name. */
+const isLocal = ({ socket, headers, hostname }: Request) =>
   ['127.0.0.1', '::1', '::ffff:127.0.0.1'].includes(socket.remoteAddress ?? '') &&
+  hostname === 'localhost' &&
   !Object.keys(headers).some(name => /forwarded|real-ip/.test(name))
 
-export const createLogin = (): Login => ({
-  routes: Router()
-    .use((request, response, next) => {
-      if (isLocal(request)) next()
-      else response.status(403).send('The sample login serves only its own machine.')
+export async function sampleLogin(auth: Auth) {
+  // Nobody can guess the secret, so the form lets nobody in as a sample user.
+  const { internalAdapter: accounts, password, secret } = await auth.$context
+  const routes = Router()
+  for (const id of users)
+    routes.get(`/login/${id}`, async (request, response) => {
+      if (!isLocal(request)) return void response.status(403).send('This works only at localhost.')
+      const email = `${id}@sample.invalid`
+      if (!(await accounts.findUserById(id))) {
+        const account = { userId: id, accountId: id, password: await password.hash(secret) }
+        await accounts.createUser({ id, name: id, email }, { method: 'email-password' })
+        await accounts.linkAccount({ ...account, providerId: 'credential' })
+      }
+      const body = { email, password: secret }
+      const { headers } = await auth.api.signInEmail({ body, returnHeaders: true })
+      response.append('set-cookie', headers.getSetCookie()).redirect('/')
     })
-    .get('/login', (_request, response) => void response.send(page))
-    .get('/login/:user', (request, response) => {
-      response.cookie('sample-user', request.params.user, { maxAge: 30 * 86_400_000 }).redirect('/')
-    })
-    .get('/logout', (_request, response) => response.clearCookie('sample-user').redirect('/login')),
-  userOf: request =>
-    users.find(user => request.get('cookie')?.split('; ').includes(`sample-user=${user}`))
-})
+  return routes
+}

@@ -1,0 +1,243 @@
+/**
+ * The starter as `npm start` runs it, under the policy of the shipped Caddyfile. The tests share one
+ * account, so each needs those before it.
+ */
+import { execFileSync } from 'node:child_process'
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import type { Browser, BrowserContextOptions } from 'playwright'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../src/cli/start/listen.ts'
+import { Shell } from '../setup/followed-page.ts'
+import { tool } from '../setup/installed.ts'
+import { startBrowser } from '../setup/launch.ts'
+import { replaced } from '../setup/local-proxies.ts'
+import { getAs } from '../setup/page-requests.ts'
+import { projectFolder } from '../setup/project.ts'
+import { long } from '../setup/sample.ts'
+import { deployFile, poll } from '../setup/scrape.ts'
+import { TaskWindow } from '../setup/task-window.ts'
+
+const app = mkdtempSync(join(tmpdir(), 'dynamesh-built-starter-'))
+const [port = 0] = await freePorts('127.0.0.1', 1)
+const url = `http://localhost:${port}`
+const account = { email: 'ada@tasks.example', password: 'green tea' }
+const dayMs = 86_400_000
+let server: Shell
+let browser: Browser
+let ada: TaskWindow
+let visitors = 0
+
+function edit(file: string, from: string, to: string): void {
+  writeFileSync(join(app, file), replaced(readFileSync(join(app, file), 'utf8'), [[from, to]]))
+}
+
+/** The starter, with the packages of this project. */
+function copyStarter(): void {
+  cpSync(join(projectFolder, 'web/starter'), app, { recursive: true })
+  for (const name of ['package.json', 'tsconfig.json'])
+    renameSync(join(app, `${name}.template`), join(app, name))
+  const manifest = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8')) as Record<
+    string,
+    object
+  >
+  for (const name of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
+    const link = join(app, 'node_modules', name)
+    mkdirSync(dirname(link), { recursive: true })
+    symlinkSync(
+      name === 'dynamesh' ? projectFolder : join(projectFolder, 'node_modules', name),
+      link
+    )
+  }
+}
+
+async function start(): Promise<void> {
+  server = new Shell(app, 'exec node server/main.ts', { PORT: String(port), DATA: 'volume' })
+  await poll('the server', () => server.hasPrinted(url), 120_000)
+}
+
+/** The test stands for a proxy on the app's machine, and each visitor has an address. */
+async function visit(path: string, options: BrowserContextOptions = {}): Promise<TaskWindow> {
+  const extraHTTPHeaders = { 'x-forwarded-for': `198.51.100.${(visitors += 1)}` }
+  const context = await browser.newContext({ ...options, extraHTTPHeaders })
+  const window = new TaskWindow(await context.newPage())
+  await window.page.goto(url + path)
+  return window
+}
+
+async function post(path: string, headers: Record<string, string>, body: string): Promise<number> {
+  const type = path.startsWith('/api/') ? 'json' : 'x-www-form-urlencoded'
+  const response = await fetch(url + path, {
+    method: 'POST',
+    redirect: 'manual',
+    headers: { origin: url, 'content-type': `application/${type}`, ...headers },
+    body
+  })
+  await response.arrayBuffer()
+  return response.status
+}
+
+beforeAll(async () => {
+  copyStarter()
+  const policy = /Content-Security-Policy (".*")/.exec(deployFile('Caddyfile'))?.[1] ?? ''
+  const setPolicy = `response.set('content-security-policy', ${policy}) && next()`
+  edit('server/main.ts', 'express()', `express().use((_, response, next) => ${setPolicy})`)
+  // An action runs until the process is told to stop, and then has a write left.
+  const stopping = "await new Promise(resolve => process.once('SIGTERM', resolve))"
+  const write = 'await update(takersOf(peer), id, () => user)'
+  edit(
+    'server/rules.ts',
+    write,
+    `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
+  )
+  await new Shell(app, `${tool('vite')} build`).succeeds()
+  await start()
+  browser = await startBrowser()
+}, 600_000)
+
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') console.log(server.output)
+})
+
+afterAll(async () => {
+  await Promise.all([browser?.close(), server?.stop('SIGKILL')])
+  rmSync(app, { recursive: true, force: true })
+})
+
+test('a stranger signs up by keyboard, and is shown by name', async () => {
+  ada = await visit('/signup')
+  await ada.enter(account.email, account.password, 'Ada <L>')
+  await ada.add('Buy tea')
+  await ada.attachPhoto('Buy tea')
+  await ada.seesPhoto()
+  await ada.sees('on the server')
+  await ada.sees('Ada <L>')
+  await ada.isInstalled()
+  expect(ada.complaints).toEqual([])
+  for (const file of ['accounts.db', 'accounts.secret'])
+    expect(statSync(join(app, 'volume', file)).mode & 0o077).toBe(0)
+})
+
+test('the forms say what is wrong, and lead to the rows without scripts', async () => {
+  const visitor = await visit('/signup', { javaScriptEnabled: false })
+  const { page } = visitor
+  await visitor.enter(account.email, 'black tea', '"><b>Eve')
+  await visitor.sees('already exists')
+  expect(await page.getByLabel('Name').inputValue()).toBe('"><b>Eve')
+  await page.goto(url)
+  await page.locator('noscript a').click()
+  await visitor.enter(account.email, 'black tea')
+  await visitor.sees('Invalid email or password')
+  expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
+  await visitor.enter(account.email, account.password)
+  await visitor.task('Buy tea').waitFor()
+  expect(visitor.complaints).toEqual([])
+})
+
+test("another site's form logs nobody in, and a large body is refused", async () => {
+  const form = String(new URLSearchParams(account))
+  const from = { 'x-forwarded-for': '192.0.2.1' }
+  expect(await post('/login', { ...from, origin: 'https://other.example' }, form)).toBe(403)
+  expect(await post('/login', from, form)).toBe(303)
+  expect(await post('/api/auth/sign-in/email', from, `"${'x'.repeat(200_000)}"`)).toBe(413)
+})
+
+test('guesses are limited for each address, whatever address a visitor claims', async () => {
+  const wrong = { ...account, password: 'black tea' }
+  const guess = (number: number, address: string): Promise<number> => {
+    const from = { 'x-forwarded-for': `203.0.113.${number}, ${address}` }
+    return number % 2 === 0
+      ? post('/login', from, String(new URLSearchParams(wrong)))
+      : post('/api/auth/sign-in/email', from, JSON.stringify(wrong))
+  }
+  const statuses = await Promise.all([1, 2, 3, 4, 5].map(number => guess(number, '192.0.2.2')))
+  expect(statuses.toSorted((a, b) => a - b)).toEqual([401, 401, 401, 429, 429])
+  expect(await guess(1, '192.0.2.3')).toBe(401)
+})
+
+test('a visit extends the login in the browser too', async () => {
+  const context = ada.page.context()
+  await ada.page.goto('about:blank')
+  const endMs = Date.now() + 2 * dayMs
+  const accounts = new DatabaseSync(join(app, 'volume/accounts.db'), { timeout: 5000 })
+  accounts.prepare('UPDATE session SET expiresAt = ?').run(new Date(endMs).toISOString())
+  accounts.close()
+  const cookies = await context.cookies()
+  await context.addCookies(cookies.map(cookie => ({ ...cookie, expires: endMs / 1000 })))
+
+  // This request must not use the extension up, because its answer has no cookie.
+  expect((await getAs(ada.page, `${url}/mesh/session`)).status()).toBe(200)
+  await ada.page.goto(url)
+  await poll('a later end', async () =>
+    (await context.cookies()).some(
+      ({ name, expires }) => name.endsWith('session_token') && expires * 1000 > endMs + dayMs
+    )
+  )
+})
+
+test('SIGTERM lets an action end, and the login outlasts the process', async () => {
+  await ada.press('Buy tea', 'Take')
+  await poll('the action', () => server.hasPrinted('begun'))
+  await server.stop('SIGTERM')
+  expect(await server.succeeds()).toContain('ended')
+  await start()
+  expect(await (await getAs(ada.page, url)).text()).toMatch(/taken by.{0,10}Ada &lt;L&gt;/)
+  await ada.page.close()
+})
+
+test('the service worker of 0.4.0 hands over, and leaves no cache', async () => {
+  const file = join(app, 'dist/service-worker.js')
+  const workbox = readFileSync(file)
+  const released = execFileSync('git', ['show', 'a7f23a86:web/starter/page/service-worker.ts'], {
+    cwd: projectFolder,
+    encoding: 'utf8'
+  })
+  const paths = globSync(['index.html', 'assets/*'], { cwd: join(app, 'dist') })
+  const build = JSON.stringify({ id: 'old', paths: paths.map(path => `/${path}`) })
+  writeFileSync(file, `self.build = ${build};${stripTypeScriptTypes(released)}`)
+  const window = await visit('/login')
+  const { page } = window
+  onTestFinished(() => page.close())
+  await window.enter(account.email, account.password)
+  await window.isInstalled()
+  await page.reload()
+  await window.sees('on the server')
+  const cacheNames = (): Promise<string[]> => page.evaluate(() => caches.keys())
+  expect(await cacheNames()).toEqual(['page-old'])
+
+  writeFileSync(file, workbox)
+  // A look that began before the file changed would hide a single further one.
+  await poll('the offer', async () => {
+    await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+    return page.getByText('A new version is there.').isVisible()
+  })
+  await Promise.all([
+    page.waitForEvent('load'),
+    page.getByRole('button', { name: 'Update' }).click()
+  ])
+  await poll('one cache', async () => /^workbox-[^,]*$/.test(String(await cacheNames())))
+  await server.stop()
+  await page.reload()
+  await window.task('Buy tea').waitFor()
+  expect(window.complaints).toEqual([])
+})
+
+test('an address that is no origin ends the start, with what to do', long, async () => {
+  const started = new Shell(app, 'node server/main.ts', { APP_URL: 'tasks.example' })
+  expect(await started.ended).toBe(1)
+  expect(started.output).toContain('Error: Set APP_URL')
+})
