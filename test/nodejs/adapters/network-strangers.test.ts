@@ -163,6 +163,11 @@ describe('behind a proxy', () => {
       2.2 * strangersOfHostMax,
       (address: string) => ({ address, isTrusted: false })
     ],
+    [
+      "is not trusted, and stands before an app's port",
+      2.2 * strangersOfHostMax,
+      (claim: string) => ({ address: '172.17.0.1', isTrusted: true, claim })
+    ],
     ['is trusted', 2.2 * strangersOfHostMax, (address: string) => ({ address, isTrusted: true })]
   ])('that %s, idle sockets lock no newcomer out', async (_how, sockets, named) => {
     expect(await letsNewcomerIn(sockets, named)).toBe(true)
@@ -173,7 +178,7 @@ describe('behind a proxy', () => {
     [
       '::ffff:7f00:1',
       '1.1.1.1, 2001:DB8:0::1, 10.2.3.4',
-      { address: '2001:db8::1', isTrusted: true }
+      { address: '2001:db8::1', isTrusted: true, claim: '1.1.1.1' }
     ],
     ['192.0.2.1', '198.51.100.9', { address: '198.51.100.9', isTrusted: false }],
     [

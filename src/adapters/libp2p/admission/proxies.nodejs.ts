@@ -29,8 +29,11 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
       .map(addressOf)
     // Each proxy adds the address that it saw. Whatever stands before the first trusted one's entry
     // was written by the client.
-    const client = hops.findLast(hop => !isProxy(hop)) ?? hops[0] ?? ''
-    return isIP(client) === 0 ? undefined : { address: hostText(client), isTrusted: isProxy(host) }
+    const index = hops.findLastIndex(hop => !isProxy(hop))
+    const [client = '', claim = ''] = [hops[Math.max(index, 0)], hops[index - 1]]
+    if (isIP(client) === 0) return undefined
+    const named = { address: hostText(client), isTrusted: isProxy(host) }
+    return isIP(claim) === 0 ? named : { ...named, claim: hostText(claim) }
   }
 }
 

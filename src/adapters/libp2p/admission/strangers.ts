@@ -50,6 +50,8 @@ export interface Stranger {
 export interface Forwarded {
   readonly address: string
   readonly isTrusted: boolean
+  /** Whom that client names in turn. It may be a proxy that is not trusted, before an app's port. */
+  readonly claim?: string
 }
 
 interface Place {
@@ -149,9 +151,10 @@ export class Strangers {
   }
 
   #speaks(place: Place, listen: () => void, forwarded: Forwarded | undefined): void {
-    if (forwarded?.isTrusted === true && this.#remove(place))
+    const isTrusted = forwarded?.isTrusted === true
+    place.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
+    if (isTrusted && this.#remove(place))
       this.#add(Object.assign(place, { host: networkOf(forwarded.address) }))
-    else place.client = networkOf(forwarded?.address ?? '')
     const begin = (): void => {
       place.isHeard = true
       place.activeMs = this.#clock.monotonicMs()
