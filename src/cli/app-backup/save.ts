@@ -3,15 +3,16 @@
  * uploads. They are read in this order, so the backup has the account and the photo of every entry.
  */
 import { createWriteStream } from 'node:fs'
-import { mkdtemp, open, readdir, rm, stat } from 'node:fs/promises'
+import { lstat, mkdtemp, open, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import { createTarPacker } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { appNames, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
+import { reasonOf } from '../../support/text.ts'
 import type { LocalAccess } from '../access/access.ts'
 import { checkBackup } from '../report/backup-summary.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -29,9 +30,9 @@ type Write = (chunk: Uint8Array) => Promise<void>
 /** Resolves to false if the file has been deleted meanwhile. */
 type Add = (name: string, file: string) => Promise<boolean>
 
-/** The store is saved by its peer. The others belong to the running process, or to unfinished work. */
+/** The store is saved by its peer. The others belong to the process, a disk, or unfinished work. */
 const leftOut =
-  /^(server|server\.backup|app\.json|control\.path|lost\+found|uploads\/\.(drafts|parts))$|\.partial$/
+  /^(server|server\.backup|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
 
 export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
   const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
@@ -56,7 +57,7 @@ export async function saveApp(saving: Saving, write: Write): Promise<AppSummary>
   const packing = addAll(saving, scratch, add)
   void packing.then(
     () => controller.finalize(),
-    (error: unknown) => controller.error(error)
+    (error: unknown) => controller.error(isStoreError(error) ? error : unsaved(saving, error))
   )
   try {
     await writing
@@ -67,11 +68,17 @@ export async function saveApp(saving: Saving, write: Write): Promise<AppSummary>
   }
 }
 
+const unsaved = ({ folder }: Saving, cause: unknown): StoreError =>
+  new StoreError('ERR_IO', `${folder} cannot be saved: ${reasonOf(cause)}.`, { cause })
+
 async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSummary> {
   const { folder, label, terminal } = saving
   const takenAt = new Date().toISOString()
   await add(appNames.label, join(folder, appNames.label))
   const copies = await addStore(saving, join(scratch, 'store'), add)
+  // A link to a disk that is not mounted fails here. It would look like an app without uploads.
+  const uploads = join(folder, appNames.uploads)
+  if ((await unlessMissing(lstat(uploads))) !== undefined) await stat(uploads)
   let files = 0
   for await (const name of filesIn(folder, '')) {
     const file = join(folder, name)

@@ -7,6 +7,7 @@ import { reasonOf } from '../../support/text.ts'
 
 const start = Buffer.from('SQLite format 3\0')
 const busyMs = 30_000
+const pagesMax = 2 ** 31 - 1
 
 export async function isDatabase(file: string): Promise<boolean> {
   await using handle = await unlessMissing(open(file))
@@ -25,16 +26,19 @@ export async function snapshotOf(file: string, scratch: string): Promise<string>
   const copy = join(scratch, 'database')
   await rm(copy, { force: true })
   try {
-    const { DatabaseSync } = await import('node:sqlite')
+    const { backup, DatabaseSync } = await import('node:sqlite')
     const database = new DatabaseSync(file, { readOnly: true })
     try {
       database.exec(`pragma busy_timeout = ${busyMs}`)
-      database.prepare('vacuum into ?').run(copy)
+      // A reader's transaction keeps the moment, or each write of the app would restart the copy.
+      database.exec('begin; select count(*) from sqlite_schema')
+      // `vacuum into` would drop the journal mode, and needs the app's functions for its indexes.
+      await backup(database, copy, { rate: pagesMax })
     } finally {
       database.close()
     }
   } catch (cause) {
-    const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. That needs Node.js 22.13 or newer, and no transaction that stays open.`
+    const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. That needs Node.js 22.16 or newer, and no transaction that stays open.`
     throw new StoreError('ERR_IO', message, { cause })
   }
   return copy

@@ -1,21 +1,22 @@
 /** Checks the backup of an app, and unpacks it into an empty folder. */
-import { createReadStream } from 'node:fs'
-import { mkdtemp, open, readdir, rename, rm, utimes } from 'node:fs/promises'
+import { chown, mkdtemp, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { pipeline, Readable } from 'node:stream'
+import process from 'node:process'
+import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { createGunzip } from 'node:zlib'
 import { createTarDecoder, type ParsedTarEntry } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
 import { makeFolder, syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { appNames, labelIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
+import { appNames, isContent, labelIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
 import { reasonOf } from '../../support/text.ts'
 import { checkBackup, type BackupSummary } from '../report/backup-summary.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { bytesOf } from '../terminal/backup-file.ts'
 import { isKeyOf, type AppSummary } from './summary.ts'
 
 const smallFileBytesMax = 4096
+const draftPrefix = '.restoring-'
 
 /** Reads all of it. Throws `ERR_BACKUP_CORRUPT`. */
 export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
@@ -25,11 +26,12 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
   try {
     for await (const { header, body } of entriesOf(file, terminal)) {
       const isSmall = header.size <= smallFileBytesMax
-      if (label === undefined) {
+      if (header.name === appNames.label) {
         label = labelIn(isSmall ? await text(body) : '', file)
         continue
       }
       takenAt = header.mtime?.toISOString() ?? takenAt
+      if (header.name.startsWith(`${appNames.store}/`)) throw noAppError(file)
       if (header.name === appNames.restored) store = await checkBackup(body, terminal, 'checking')
       else if (header.name === appNames.key && isSmall) key = await text(body)
       else await body.pipeTo(new WritableStream())
@@ -40,7 +42,7 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
   } finally {
     terminal.redraw('')
   }
-  if (label === undefined) throw damaged(file, 'it is empty')
+  if (label === undefined) throw noAppError(file)
   const { cluster } = label
   const hasKey = await isKeyOf(key, label)
   return { cluster, takenAt: store?.takenAt ?? takenAt, copies: store?.copies, files, hasKey }
@@ -49,7 +51,7 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
 /** Throws unless a restore may fill the folder. What an interrupted restore has left does not count. */
 export async function mustBeEmpty(folder: string): Promise<void> {
   const names = (await unlessMissing(readdir(folder))) ?? []
-  const found = names.filter(name => !name.startsWith('.') && name !== 'lost+found')
+  const found = names.filter(isContent)
   if (found.length === 0) return
   throw new StoreError(
     'ERR_CONFIG',
@@ -63,7 +65,7 @@ export async function mustBeEmpty(folder: string): Promise<void> {
  */
 export async function unpackApp(file: string, folder: string, terminal: Terminal): Promise<void> {
   await makeFolder(folder)
-  const draft = await mkdtemp(join(folder, '.restoring-'))
+  const draft = await mkdtemp(join(folder, draftPrefix))
   try {
     const parents = new Set<string>()
     let files = 0
@@ -79,6 +81,7 @@ export async function unpackApp(file: string, folder: string, terminal: Terminal
       terminal.redraw(`restoring: ${++files} files`)
     }
     for (const parent of parents) await syncFolder(parent)
+    await handOver(draft, folder)
     await mustBeEmpty(folder)
     const rank = (name: string): number =>
       Number(name === appNames.restored) - Number(name === appNames.label)
@@ -86,25 +89,47 @@ export async function unpackApp(file: string, folder: string, terminal: Terminal
       await rename(join(draft, name), join(folder, name))
       await syncFolder(folder)
     }
+    // What a killed restore has left has the key, and may be as large as the backup.
+    for (const name of await readdir(folder))
+      if (name.startsWith(draftPrefix)) await rm(join(folder, name), { recursive: true })
   } finally {
     terminal.redraw('')
     await rm(draft, { recursive: true, force: true })
   }
 }
 
+/** After a restore by root, the user who owns the folder must be able to start the app. */
+async function handOver(draft: string, folder: string): Promise<void> {
+  const { uid, gid } = await stat(folder)
+  if (process.getuid?.() !== 0 || uid === 0) return
+  // A network disk may refuse it, and has then chosen the owner itself.
+  for (const name of await readdir(draft, { recursive: true }))
+    await chown(join(draft, name), uid, gid).catch(() => undefined)
+}
+
+/** Its files. Somebody may have unpacked it and packed it again, as by `tar -cf FILE .`. */
 async function* entriesOf(file: string, terminal: Terminal): AsyncGenerator<ParsedTarEntry> {
-  // A failure of the pipeline reaches the loop below, which reads its last stream.
-  const bytes = pipeline(createReadStream(file), createGunzip(), () => undefined)
-  const archive = Readable.toWeb(bytes) as ReadableStream<Uint8Array>
+  const archive = Readable.toWeb(Readable.from(bytesOf(file))) as ReadableStream<Uint8Array>
   for await (const entry of archive.pipeThrough(createTarDecoder({ strict: true }))) {
     if (terminal.interrupted.aborted)
       throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
-    const { name, type } = entry.header
+    const [name, { type }] = [entry.header.name.replace(/^\.\//, ''), entry.header]
+    // The `tar` of macOS adds a file `._NAME` for the attributes of NAME.
+    if (type === 'directory' || /(^|\/)\._[^/]*$/.test(name)) {
+      await entry.body.pipeTo(new WritableStream())
+      continue
+    }
     if (type !== 'file' || name.split(/[/\\]/).some(part => /^\.{0,2}$/.test(part)))
       throw damaged(file, `it has the entry ${JSON.stringify(name)}, which no backup has`)
-    yield entry
+    yield { ...entry, header: { ...entry.header, name } }
   }
 }
+
+const noAppError = (file: string): StoreError =>
+  new StoreError(
+    'ERR_BACKUP_CORRUPT',
+    `${file} is no archive of "dynamesh backup", which has ${appNames.label} at its top and no folder "${appNames.store}". If it is a copy of the folder of a stopped app, unpack it with tar. Nothing was changed.`
+  )
 
 const damaged = (file: string, why: string): StoreError =>
   new StoreError(

@@ -1,9 +1,6 @@
 /** `dynamesh restore`: merges a backup into the cluster of a running peer. */
-import { open, stat } from 'node:fs/promises'
-import { pipeline } from 'node:stream'
-import { createGunzip } from 'node:zlib'
+import { stat } from 'node:fs/promises'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { appNames } from '../../platforms/nodejs/app/layout.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
 import { appSummaryText } from '../app-backup/summary.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -13,10 +10,12 @@ import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../report/backup-summary.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { printableJson } from '../../support/escape.ts'
+import { bytesOf } from '../terminal/backup-file.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-const gzipStart = Uint8Array.of(0x1f, 0x8b)
+/** Where the first header of a tar archive says "ustar". */
+const tarMarkAt = 257
 
 export const restoreCommand: Command = {
   name: 'restore',
@@ -55,7 +54,7 @@ export const restoreCommand: Command = {
       throw usageError('--stale must be "restore" or "skip".')
     if (await isOfApp(file)) return restoreApp(file, invocation, terminal)
     let [bytes, bytesDone] = [0, 0]
-    const checking = read(file, length => (bytes += length))
+    const checking = bytesOf(file, length => (bytes += length))
     const summary = await checkBackup(checking, terminal, 'checking')
     if (invocation.switch('check')) {
       await terminal.print(
@@ -64,7 +63,7 @@ export const restoreCommand: Command = {
       return exitCode.ok
     }
     const access = await localAccess(invocation, terminal)
-    const chunks = read(file, length =>
+    const chunks = bytesOf(file, length =>
       terminal.redraw(`restoring: ${bytesText((bytesDone += length))} of ${bytesText(bytes)}`)
     )
     const merged = await access
@@ -81,12 +80,17 @@ export const restoreCommand: Command = {
   }
 }
 
-/** An archive begins with the name of its first file. A pipe cannot be looked at and then read. */
+/** The backup of an app is a tar archive. A pipe cannot be looked at and then read. */
 async function isOfApp(file: string): Promise<boolean> {
   try {
     if (!(await stat(file)).isFile()) return false
-    for await (const start of read(file, () => {}))
-      return Buffer.from(start).indexOf(`${appNames.label}\0`) === 0
+    let start = Buffer.alloc(0)
+    for await (const chunk of bytesOf(file)) {
+      start = Buffer.concat([start, chunk])
+      if (start.length >= 2 * tarMarkAt) break
+    }
+    // A peer's backup begins with its name, and may have any text after it.
+    return start.indexOf('ustar', tarMarkAt) === tarMarkAt && start.indexOf('dynamesh backup') !== 0
   } catch {
     // The check of a peer's backup says what is wrong with the file.
   }
@@ -112,22 +116,6 @@ async function restoreApp(
     if (!isCheck) terminal.note(`now start the app on ${folder}`)
   }
   return exitCode.ok
-}
-
-async function* read(file: string, tell: (bytes: number) => void): AsyncGenerator<Uint8Array> {
-  await using handle = await open(file, 'r')
-  const { buffer, bytesRead } = await handle.read(Buffer.alloc(gzipStart.length))
-  const start = buffer.subarray(0, bytesRead)
-  const stream = handle.createReadStream({ autoClose: false })
-  stream.unshift(start)
-  // A failure of the pipeline reaches the loop below, which reads its last stream.
-  const chunks = start.equals(gzipStart)
-    ? pipeline(stream, createGunzip(), () => undefined)
-    : stream
-  for await (const chunk of chunks as AsyncIterable<Uint8Array>) {
-    tell(chunk.length)
-    yield chunk
-  }
 }
 
 function inFlags(error: unknown): never {

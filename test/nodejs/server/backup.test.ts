@@ -1,10 +1,23 @@
 /** `dynamesh backup` and `restore` on the folder of an app. */
-import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { execFile } from 'node:child_process'
+import {
+  chmod,
+  chown,
+  mkdir,
+  readdir,
+  readFile,
+  rm,
+  stat,
+  symlink,
+  writeFile
+} from 'node:fs/promises'
 import { join } from 'node:path'
+import process from 'node:process'
 import { DatabaseSync } from 'node:sqlite'
-import { gzipSync } from 'node:zlib'
-import { packTar } from 'modern-tar'
-import { expect, onTestFinished, test } from 'vitest'
+import { promisify } from 'node:util'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { packTar, unpackTar } from 'modern-tar'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { createKey } from '../../../src/entry/server.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
@@ -22,6 +35,9 @@ test('one command saves an app while users write, and one restores it from the f
   accounts.exec(
     "pragma journal_mode = wal; create table users (name); insert into users values ('ada')"
   )
+  // Only the app has the function that this index needs.
+  accounts.function('folded', { deterministic: true }, name => String(name).toLowerCase())
+  accounts.exec('create index by_name on users (folded(name))')
   accounts.exec("begin; insert into users values ('half')")
   await mkdir(join(data, 'notes'))
   await writeFile(join(data, 'notes', `${'ü'.repeat(100)}.txt`), '')
@@ -53,6 +69,7 @@ test('one command saves an app while users write, and one restores it from the f
   const restored = new DatabaseSync(join(data, 'accounts.sqlite'))
   onTestFinished(() => restored.close())
   expect(restored.prepare('select name from users').all()).toEqual([{ name: 'ada' }])
+  expect(restored.prepare('pragma journal_mode').get()).toEqual({ journal_mode: 'wal' })
 
   next.mesh.attach(server)
   await delivered(session)
@@ -92,6 +109,8 @@ test('a damaged backup, and a folder that has anything, are refused before any c
     whole.subarray(0, -4),
     whole.subarray(0, -100),
     flipped,
+    // Without gzip, and cut off between two files.
+    gunzipSync(whole).subarray(0, 1024),
     gzipSync(escaping)
   ]) {
     await writeFile(file, bytes)
@@ -107,10 +126,68 @@ test('a damaged backup, and a folder that has anything, are refused before any c
   )
 })
 
+const fixture = join(import.meta.dirname, 'app-of-format-1.tar.gz')
+const tar = (...words: string[]) => promisify(execFile)('tar', words)
+
+test.each(['-czf', '-cf'])('a backup that was unpacked and packed by tar %s opens', async how => {
+  const [unpacked, folder] = [await temporaryFolder(), await temporaryFolder()]
+  const [file, data] = [join(folder, 'file'), join(folder, 'data')]
+  await tar('-xzf', fixture, '-C', unpacked)
+  await writeFile(join(unpacked, '._key'), 'what macOS adds')
+  await tar(how, file, '-C', unpacked, '.')
+
+  expect(await runCommand(['restore', file, '--data', data])).toMatchObject({ code: 0 })
+  expect(await readdir(data)).not.toContain('._key')
+  const { mesh } = await backEnd({ data })
+  expect(await countOf(mesh.peer)).toBe(7)
+
+  await mesh.stop()
+  await tar(how, file, '-C', data, '.')
+  expect((await runCommand(['restore', file, '--check'])).stderr).toMatch(/unpack it with tar/)
+})
+
+test("a restore deletes what a killed one has left, and gives the files to the folder's owner", async () => {
+  const data = await temporaryFolder()
+  await mkdir(join(data, '.restoring-killed'))
+  if (process.getuid?.() === 0) await chown(data, 1000, 1000)
+  expect(await runCommand(['restore', fixture, '--data', data])).toMatchObject({ code: 0 })
+
+  const names = await readdir(data, { recursive: true })
+  expect(names).not.toContain('.restoring-killed')
+  const { uid } = await stat(data)
+  for (const name of names) expect((await stat(join(data, name))).uid, name).toBe(uid)
+})
+
+test('uploads on another disk are saved without its lost+found, and missed if it is away', async () => {
+  const [{ data }, disk] = [await backEnd(), join(await temporaryFolder(), 'disk')]
+  const backUp = () => runCommand(['backup', '-', '--data', data])
+  await symlink(disk, join(data, 'uploads'))
+  expect((await backUp()).stderr).toMatch(/cannot be saved.*uploads/)
+
+  await mkdir(join(disk, 'lost+found'), { recursive: true })
+  for (const name of ['photo', 'lost+found/rest']) await writeFile(join(disk, name), '')
+  await chmod(join(disk, 'lost+found'), 0)
+  onTestFinished(() => chmod(join(disk, 'lost+found'), 0o700))
+  const saved = await unpackTar(gunzipSync((await backUp()).stdout))
+  expect(saved.map(({ header }) => header.name).slice(2)).toEqual(['key', 'uploads/photo'])
+})
+
+test('an old backup is not dropped for servers that do not answer', async () => {
+  const [data, { url }] = [await temporaryFolder(), await listening()]
+  await runCommand(['restore', fixture, '--data', data])
+  // The fixture is old, whatever the clock of this machine says.
+  const { text } = await runCommand(['restore', fixture, '--check', '--json'])
+  const takenMs = Date.parse((JSON.parse(text) as { takenAt: string }).takenAt)
+  vi.useFakeTimers({ toFake: ['Date'], now: takenMs + 2 * 86_400_000, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+
+  await expect(backEnd({ data, join: [url] })).rejects.toThrow(/once without DYNAMESH_JOIN/)
+  expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(7)
+})
+
 test('a backup of format 1 opens, and one of a later format is refused', async () => {
   const data = await temporaryFolder()
-  const file = join(import.meta.dirname, 'app-of-format-1.tar.gz')
-  expect(await runCommand(['restore', file, '--data', data])).toMatchObject({ code: 0 })
+  expect(await runCommand(['restore', fixture, '--data', data])).toMatchObject({ code: 0 })
   const { mesh } = await backEnd({ data })
   expect(await countOf(mesh.peer)).toBe(7)
   expect((await mesh.files.list('photos')).files).toMatchObject([{ bytes: 7 }])

@@ -3,7 +3,10 @@ import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/server.ts'
+import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
+import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { errorOf, pullFolder, temporaryFolder } from '../../setup/peers.ts'
+import { runCommand } from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
 import { delivered, listening, smallRing } from './app.ts'
@@ -82,6 +85,53 @@ test('a given key starts no empty folder, unless the app is said to be new', asy
   await (await backEnd({ data, key, startAnew: true })).mesh.stop()
   await backEnd({ data, key })
   expect(await readdir(data)).not.toContain('key')
+})
+
+test('a key in the wrong variable is not shown', async () => {
+  const key = createKey()
+  const { message } = await errorOf(() => backEnd({ key, join: [key] }))
+  expect(message).toMatch(/join has no usable address/)
+  expect(message).not.toContain(key.slice(-20))
+})
+
+test.each([
+  ['only the key is put back', ['server', 'app.json'], []],
+  ["the store's folder is there, but empty", ['server'], ['server', 'server/lost+found']]
+])('no empty store takes the place of a lost one if %s', async (_, lost, made) => {
+  const { mesh, data } = await backEnd()
+  await mesh.stop()
+  for (const name of lost) await rm(join(data, name), { recursive: true })
+  for (const name of made) await mkdir(join(data, name))
+  expect((await errorOf(() => backEnd({ data }))).message).toMatch(/has no store/)
+})
+
+test('a first start that ends after it has made the key goes on at the next', async () => {
+  const data = await temporaryFolder()
+  await errorOf(() => backEnd({ data, proxies: ['no address'] }))
+  expect(await readdir(data)).toContain('key')
+  await expect(backEnd({ data })).resolves.toBeDefined()
+})
+
+test('a start that has waited looks at the folder again', async () => {
+  const data = await temporaryFolder()
+  const old = await earlierServer(data)
+  await addOne(old)
+  // The other process takes in a restored backup while this one waits.
+  await writeFile(join(data, 'server.backup'), old.export())
+  const warn = () => void rm(join(data, 'server.backup'), { force: true }).then(() => old.stop())
+  const { mesh } = await backEnd({ data, peer: { logger: { debug() {}, info() {}, warn } } })
+  expect(await countOf(mesh.peer)).toBe(1)
+})
+
+test('a process that stops leaves the socket of the next one alone', async () => {
+  const [folder, { mesh }] = [await temporaryFolder(), await backEnd()]
+  const controlled = Object.assign(mesh.peer, ringTools(mesh.peer))
+  const old = await controlServer(controlled, folder)
+  await old.close(async () => {
+    const next = await controlServer(controlled, folder)
+    onTestFinished(() => next.close(async () => {}))
+  })
+  expect((await runCommand(['status', '--data', folder])).code).toBe(0)
 })
 
 /** Ada has synced the count 1, and then the volume is gone, and the app runs on an empty one. */

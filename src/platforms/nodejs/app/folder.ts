@@ -3,14 +3,14 @@
  * a lost one would tell every device that its lists are empty.
  */
 import { randomUUID } from 'node:crypto'
-import { link, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { link, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { reasonOf } from '../../../support/text.ts'
 import { authorityOf, createKey } from '../authority.ts'
-import { appNames, readLabel, type AppLabel } from './layout.ts'
+import { appNames, isContent, readLabel, type AppLabel } from './layout.ts'
 
 export interface FolderSettings {
   /** An absolute path. */
@@ -44,8 +44,8 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const { label, hasData, isRestored } = found
   const joins = settings.join.length > 0
   if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
-  if (!hasData && !joins && !startAnew && (found.hasRun || settings.key !== undefined))
-    throw noStoreError(folder)
+  const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
+  if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
   const held = await keyOf(settings, found)
   const { authority } = held
   // Servers that this one joins know the key, so it has not been made for an empty folder.
@@ -68,6 +68,8 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
 interface Contents {
   readonly label: AppLabel | undefined
   readonly hasKey: boolean
+  /** Somebody has put the key here, since a first start makes the store's folder before it. */
+  readonly hasOnlyKey: boolean
   readonly isRestored: boolean
   readonly hasData: boolean
   readonly hasRun: boolean
@@ -80,9 +82,12 @@ async function contentsOf(folder: string): Promise<Contents> {
     (await unlessMissing(stat(join(folder, name)))) !== undefined
   if (await has('FORMAT')) throw serverFolderError(folder)
   const isRestored = await has(appNames.restored)
-  const hasData = isRestored || (await has(appNames.store))
+  const hasOnlyKey = (await has(appNames.key)) && !(await has(appNames.store))
+  // The store's folder can be the place of a disk that is not mounted, or of a new one.
+  const stored = (await unlessMissing(readdir(join(folder, appNames.store)))) ?? []
+  const hasData = isRestored || stored.some(isContent)
   const hasRun = label !== undefined || hasData
-  return { label, isRestored, hasData, hasRun, hasKey: await has(appNames.key) }
+  return { label, isRestored, hasData, hasRun, hasOnlyKey, hasKey: await has(appNames.key) }
 }
 
 async function keyOf(
@@ -93,7 +98,10 @@ async function keyOf(
   const [file, joins] = [join(folder, appNames.key), settings.join.length > 0]
   const isKeyNew = settings.key === undefined && !hasKey
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
-  if (isKeyNew) await writeWhole(file, createKey(), unlessThere)
+  if (isKeyNew) {
+    await makeFolder(join(folder, appNames.store))
+    await writeWhole(file, createKey(), unlessThere)
+  }
   const key = settings.key ?? (await readFile(file, 'utf8'))
   const authority = checkedAuthority(key, settings.key === undefined ? file : 'The given key')
   const known = [authority, ...settings.earlierAuthorities]

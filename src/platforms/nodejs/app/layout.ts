@@ -14,6 +14,9 @@ export const appNames = {
   restored: 'server.backup'
 } as const
 
+/** False for what an empty folder may have, such as that of a new disk. */
+export const isContent = (name: string): boolean => !name.startsWith('.') && name !== 'lost+found'
+
 /** Says whose folder it is. It is written last, at the first start and by a restore. */
 export interface AppLabel {
   readonly format: 1

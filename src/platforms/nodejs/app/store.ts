@@ -49,23 +49,23 @@ export function openAppStore(settings: StoreSettings): Promise<AppStore> {
 
 async function open(settings: StoreSettings): Promise<AppStore> {
   const { folder, logger } = settings
-  const opened = await openAppFolder(settings)
-  const { key, authority, stores, restored } = opened
-  if (opened.isKeyNew)
-    logger.warn(
-      `${folder} had no key, so this is a new app with a new key. If the app has run before, its ` +
-        'volume is lost or not mounted: stop it, and mount the volume or restore a backup.'
-    )
   let innerAddresses: readonly string[] = []
   // A device that learned the inner port would dial it on its own machine.
   const platform = platformPublishing(addresses => {
     innerAddresses = addresses.filter(address => inner.form.test(address))
     return addresses.filter(address => !inner.form.test(address))
   })
-  const peer = await onceFree(
-    settings,
-    async () => new PublicPeer(await startPeer(platform, peerOptions(settings, opened)))
-  )
+  // Each attempt looks at the folder again, since the process before it may have changed it.
+  const [opened, peer] = await onceFree(settings, async () => {
+    const found = await openAppFolder(settings)
+    if (found.isKeyNew)
+      logger.warn(
+        `${folder} had no key, so this is a new app with a new key. If the app has run before, its ` +
+          'volume is lost or not mounted: stop it, and mount the volume or restore a backup.'
+      )
+    return [found, new PublicPeer(await startPeer(platform, peerOptions(settings, found)))] as const
+  })
+  const { key, authority, stores, restored } = opened
   try {
     // The store has the peer's private key, and all users' data.
     if (stores) await chmod(join(folder, appNames.store), 0o700).catch(() => undefined)
@@ -96,7 +96,8 @@ function peerOptions(settings: StoreSettings, { key, authority, stores }: AppFol
   const role = stores
     ? {
         storage: join(settings.folder, appNames.store),
-        listen: [inner.listen, ...(peer.listen ?? [])]
+        // A free port is first sought among those of the last run, so the inner one chooses last.
+        listen: [...(peer.listen ?? []), inner.listen]
       }
     : { storage: 'memory', weight: 0, listen: peer.listen ?? ['/ip4/0.0.0.0/tcp/0'] }
   return {
@@ -112,7 +113,10 @@ function peerOptions(settings: StoreSettings, { key, authority, stores }: AppFol
 }
 
 /** A deploy starts the new process before the old one has ended. */
-async function onceFree(settings: StoreSettings, start: () => Promise<Peer>): Promise<Peer> {
+async function onceFree<Started>(
+  settings: StoreSettings,
+  start: () => Promise<Started>
+): Promise<Started> {
   const { folder, folderWaitMs, logger } = settings
   const endMs = performance.now() + folderWaitMs
   for (let attempt = 0; ; attempt++) {
@@ -140,10 +144,25 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
 async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
   // Other servers have gone on, and an old backup must not bring back what they have deleted.
   const stale = settings.join.length > 0 ? 'skip' : 'restore'
-  await peer.import(createReadStream(file), { stale })
+  const { skipped } = await peer.import(createReadStream(file), { stale })
+  if (skipped > 0 && !peer.members().some(({ self, durable }) => durable && !self))
+    throw noServersError(file)
+  if (skipped > 0)
+    settings.logger.warn(
+      `The backup is old, so the data come from the servers in DYNAMESH_JOIN, and ${skipped} of its ` +
+        'copies are left out. If those servers have lost their data too, restore their backups.'
+    )
   await rm(file)
   await syncFolder(settings.folder)
 }
+
+const noServersError = (file: string): StoreError =>
+  new StoreError(
+    'ERR_BACKUP_STALE',
+    `${file} is old, so the data should come from the servers in DYNAMESH_JOIN, but none of them ` +
+      'answers. Start them. If they are lost too, start once without DYNAMESH_JOIN, which takes ' +
+      'in the whole backup.'
+  )
 
 /** Only a server that stores can be the gateway of a device. One is drawn for each connection. */
 function gatewaysOf(peer: Peer): readonly string[] {

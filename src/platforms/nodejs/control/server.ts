@@ -45,7 +45,7 @@ const requestBytesMax = 4 + headBytesMax + valueBytesMax
 /** A running control endpoint. */
 export interface ControlServer {
   readonly path: string
-  /** Stops taking requests, lets `settle` finish those in flight, and removes the socket. */
+  /** Stops taking requests, removes the socket, and lets `settle` finish those in flight. */
   close(settle: () => Promise<void>): Promise<void>
 }
 
@@ -145,11 +145,12 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
     close: async settle => {
       const closed = once(server, 'close')
       server.close()
+      // Once the peer has stopped, the socket at this path may be that of the next process.
+      await endpoint.release().catch(() => undefined)
       await settle()
       server.closeIdleConnections()
       setTimeout(() => server.closeAllConnections(), 1000).unref()
       await closed
-      await endpoint.release()
     }
   }
 }
