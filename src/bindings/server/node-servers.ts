@@ -13,6 +13,7 @@ export interface Takers {
 }
 
 const finishedResponses = 'http.server.response.finish'
+const socketListenersMax = 20
 
 export class NodeServers {
   readonly #takers: Takers
@@ -71,15 +72,14 @@ export class NodeServers {
       if (event !== 'request' && event !== 'upgrade') return emit(event, ...rest)
       const request = rest[0] as IncomingMessage
       const path = pathOf(request)
-      if (event === 'upgrade' && path.replace(/\/$/, '') === meshPath)
+      if (event === 'upgrade' && isMeshPath(path))
         this.#pass(request, rest[1] as Duplex, rest[2] as Buffer, sockets)
       else if (event === 'request' && this.#servers.get(server) && this.#takers.isOwnPath(path))
         this.#takers.request(request, rest[1] as ServerResponse)
       else return emit(event, ...rest)
       return true
     }
-    // Node.js tells of an upgrade only if somebody listens.
-    if (!server.listeners('upgrade').includes(refuseIfAlone)) server.on('upgrade', refuseIfAlone)
+    listenForWebSockets(server)
     server.close = callback => {
       if (this.#found.delete(server) && this.#found.size === 0) {
         const closed = new Promise<Error | undefined>(resolve => void close(resolve))
@@ -106,6 +106,8 @@ export class NodeServers {
 
   #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {
     if (this.#isClosed) return refuse(socket, '503 Service Unavailable')
+    // With TLS, passing a socket on takes one listener more than Node.js allows without a warning.
+    socket.setMaxListeners(socketListenersMax)
     for (const sockets of [this.#sockets, ofServer]) {
       sockets.add(socket)
       socket.once('close', () => sockets.delete(socket))
@@ -118,6 +120,25 @@ export class NodeServers {
 function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): string {
   return (request.originalUrl ?? request.url ?? '').split('?', 1).join()
 }
+
+/**
+ * Node.js tells of an upgrade only if somebody listens, but then of each. Java's client offers
+ * HTTP/2 by an upgrade with every request, and the app must go on answering those as plain ones.
+ * Node.js has the callback for that since 22.21.
+ */
+function listenForWebSockets(
+  server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean }
+): void {
+  if (server.listeners('upgrade').includes(refuseIfAlone)) return
+  server.on('upgrade', refuseIfAlone)
+  const shouldUpgrade = server.shouldUpgradeCallback?.bind(server)
+  server.shouldUpgradeCallback = request =>
+    isMeshPath(pathOf(request))
+      ? request.headers.upgrade?.toLowerCase() === 'websocket'
+      : server.listenerCount('upgrade') > 1 && shouldUpgrade?.(request) !== false
+}
+
+const isMeshPath = (path: string): boolean => path.replace(/\/$/, '') === meshPath
 
 function refuseIfAlone(this: Server, _request: IncomingMessage, socket: Duplex): void {
   if (this.listenerCount('upgrade') === 1) refuse(socket, '400 Bad Request')

@@ -1,8 +1,13 @@
 /** The app's port: who gets its WebSockets, and what a stranger gets there. */
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, request, type IncomingMessage } from 'node:http'
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net'
+import { join } from 'node:path'
+import process from 'node:process'
 import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { z } from 'zod'
@@ -10,7 +15,8 @@ import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.no
 import { defineAction } from '../../../src/entry/actions.ts'
 import { nodejsListener } from '../../../src/entry/http.ts'
 import { passWebSocket } from '../../../src/platforms/nodejs/app/web-sockets.ts'
-import { errorOf } from '../../setup/peers.ts'
+import { patienceMs } from '../../setup/patience.ts'
+import { errorOf, temporaryFolder } from '../../setup/peers.ts'
 import { addOne, backEnd, browserAt, countOf, delivered, listening } from './app.ts'
 
 test('a server that only has the handler passes on the WebSockets, and can still close', async () => {
@@ -61,7 +67,7 @@ test("the app's own WebSockets go on, and without any, others are refused", asyn
   const [{ mesh }, { server, port }] = [await backEnd(), await listening()]
   mesh.attach(server)
   const [refusal] = await once(new WebSocket(`ws://127.0.0.1:${port}/chat`), 'error')
-  expect(String(refusal)).toContain('400')
+  expect(String(refusal)).toContain('Unexpected server response')
 
   const paths: unknown[] = []
   new WebSocketServer({ server }).on('connection', (_socket, { url }) => paths.push(url))
@@ -71,6 +77,32 @@ test("the app's own WebSockets go on, and without any, others are refused", asyn
     socket.terminate()
   }
   expect(paths).toEqual(['/chat'])
+})
+
+test('a request that offers an upgrade to HTTP/2 is answered as a plain one', async () => {
+  const [{ mesh }, { server, url }] = [await backEnd(), await listening()]
+  mesh.attach(server)
+  const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': '' }
+  for (const [path, body] of Object.entries({ '/': 'page', '/mesh/health': 'ok\n' })) {
+    const asking = request(url + path, { headers }).end()
+    const [answer] = (await once(asking, 'response')) as [IncomingMessage]
+    expect(await text(answer)).toBe(body)
+  }
+})
+
+test('a server with a port of its own for WebSockets starts a second time', async () => {
+  const { server, port } = await listening()
+  await once(server.close(), 'close')
+  const peer = { listen: [`/ip4/0.0.0.0/tcp/${port}/ws`] }
+  const { mesh, data } = await backEnd({ peer })
+  await mesh.stop()
+  await expect(backEnd({ data, peer })).resolves.toBeDefined()
+})
+
+test('two apps under one process manager share no port', async () => {
+  const words = [join(import.meta.dirname, 'cluster-workers.ts'), await temporaryFolder()]
+  const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: patienceMs })
+  expect(new Set(JSON.parse(stdout) as number[]).size).toBe(4)
 })
 
 test('a stranger who sends rubbish is cut off, and one who leaves harms nobody', async () => {

@@ -5,7 +5,7 @@
 import { createSocket } from 'node:dgram'
 import { once, type EventEmitter } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import type { Server, Socket } from 'node:net'
+import type { ListenOptions, Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Listener } from '@libp2p/interface'
 import { webRtcHandshakesMax, webSocketBytesMax } from '../../../core/limits.ts'
@@ -49,10 +49,9 @@ interface OpenWebSocket extends EventEmitter {
 /** Reports each socket to the entrance before it is read. */
 export function guardedTcp(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
-    requiredPart<SocketListener>(requiredParts.tcpListener, created).server.on(
-      'connection',
-      socket => watch(socket, entrance)
-    )
+    const { server } = requiredPart<SocketListener>(requiredParts.tcpListener, created)
+    shareNoFreePort(server)
+    server.on('connection', socket => watch(socket, entrance))
   })
 }
 
@@ -71,6 +70,7 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
       tunnels.closeAll()
       return close()
     }
+    shareNoFreePort(listener.server)
     listener.server.on('connection', socket =>
       strangers.set(socket, watch(socket, entrance, clientOf))
     )
@@ -81,6 +81,16 @@ export function guardedWebSockets(factory: TransportFactory, entrance: Entrance)
       return isPassedOn
     })
   })
+}
+
+/**
+ * All workers of `node:cluster` that ask for a free port get the same one, and take turns at its
+ * connections. Under PM2, those are even the workers of different apps.
+ */
+function shareNoFreePort(server: Server): void {
+  const listen = server.listen.bind(server)
+  server.listen = ((options: ListenOptions, done?: () => void) =>
+    listen({ ...options, exclusive: Number(options.port) === 0 }, done)) as Server['listen']
 }
 
 function withListeners(
