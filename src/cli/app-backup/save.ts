@@ -50,7 +50,13 @@ export async function saveApp(saving: Saving, write: Write): Promise<AppSummary>
     const entry = controller.add({ name, size, mtime, mode: 0o600 }).getWriter()
     // A log may grow while it is read.
     const parts = size === 0 ? [] : handle.createReadStream({ end: size - 1, autoClose: false })
-    for await (const part of parts) await entry.write(part as Uint8Array)
+    let missing = size
+    for await (const part of parts as AsyncIterable<Uint8Array>) {
+      await entry.write(part)
+      missing -= part.length
+    }
+    if (missing > 0)
+      throw new StoreError('ERR_IO', `${file} was cut short while it was saved. Try again.`)
     await entry.close()
     return true
   }

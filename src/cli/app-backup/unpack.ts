@@ -48,6 +48,30 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
   return { cluster, takenAt: store?.takenAt ?? takenAt, copies: store?.copies, files, hasKey }
 }
 
+/** After a lost volume, the nightly backup would replace the only good one by that of an empty app. */
+export async function mustBeReplaceable(
+  file: string,
+  { authority }: AppLabel,
+  terminal: Terminal
+): Promise<void> {
+  const earlier = await labelOf(file, terminal).catch(() => undefined)
+  if (earlier === undefined || earlier.authority === authority) return
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} is the backup of an app with another key, and was not replaced. If the app has lost its volume, restore this backup. Otherwise move it away, or name another file.`
+  )
+}
+
+/** `backup` writes the label first. */
+async function labelOf(file: string, terminal: Terminal): Promise<AppLabel | undefined> {
+  if (!(await stat(file)).isFile()) return undefined
+  for await (const { header, body } of entriesOf(file, terminal)) {
+    const isLabel = header.name === appNames.label && header.size <= smallFileBytesMax
+    return isLabel ? labelIn(await text(body), file) : undefined
+  }
+  return undefined
+}
+
 /** Throws unless a restore may fill the folder. What an interrupted restore has left does not count. */
 export async function mustBeEmpty(folder: string): Promise<void> {
   const names = (await unlessMissing(readdir(folder))) ?? []

@@ -42,8 +42,12 @@ export const backupCommand: Command = {
     const access = await localAccess(invocation, terminal)
     const folder = dataFolder(invocation, terminal)
     const label = await readLabel(folder)
-    if (label !== undefined && !isPiped && file.startsWith(folder + sep))
-      throw usageError(`A backup in ${folder} would be lost with it. Name a file elsewhere.`)
+    if (label !== undefined && !isPiped) {
+      if (file.startsWith(folder + sep))
+        throw usageError(`A backup in ${folder} would be lost with it. Name a file elsewhere.`)
+      const { mustBeReplaceable } = await import('../app-backup/unpack.ts')
+      await mustBeReplaceable(file, label, terminal)
+    }
     const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
       isPiped ? copy(chunk => terminal.printBytes(chunk).catch(unread)) : save(file, copy)
     const summary = await deliver<BackupSummary | AppSummary>(async write => {

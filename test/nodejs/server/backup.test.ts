@@ -126,6 +126,17 @@ test('a damaged backup, and a folder that has anything, are refused before any c
   )
 })
 
+test('an app that has lost its volume does not replace the backup of its data', async () => {
+  const [old, empty, file] = [await backEnd(), await backEnd(), join(await temporaryFolder(), 'f')]
+  const backUp = (data: string) => runCommand(['backup', file, '--data', data])
+  await backUp(old.data)
+  expect(await backUp(old.data)).toMatchObject({ code: 0 })
+  const saved = await readFile(file)
+
+  expect((await backUp(empty.data)).stderr).toMatch(/another key.*restore this backup/)
+  expect(await readFile(file)).toEqual(saved)
+})
+
 const fixture = join(import.meta.dirname, 'app-of-format-1.tar.gz')
 const tar = (...words: string[]) => promisify(execFile)('tar', words)
 
@@ -181,7 +192,9 @@ test('an old backup is not dropped for servers that do not answer', async () => 
   vi.useFakeTimers({ toFake: ['Date'], now: takenMs + 2 * 86_400_000, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
 
-  await expect(backEnd({ data, join: [url] })).rejects.toThrow(/once without DYNAMESH_JOIN/)
+  // The start waits that long for the servers.
+  const peer = { timeoutMs: 1000 }
+  await expect(backEnd({ data, join: [url], peer })).rejects.toThrow(/once without DYNAMESH_JOIN/)
   expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(7)
 })
 
