@@ -1,4 +1,5 @@
 /** The folder of an app: in use, unwritable, with a wrong key, or lost. */
+import { rmSync } from 'node:fs'
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -118,7 +119,10 @@ test('a start that has waited looks at the folder again', async () => {
   await addOne(old)
   // The other process takes in a restored backup while this one waits.
   await writeFile(join(data, 'server.backup'), old.export())
-  const warn = () => void rm(join(data, 'server.backup'), { force: true }).then(() => old.stop())
+  const warn = () => {
+    rmSync(join(data, 'server.backup'), { force: true })
+    void old.stop()
+  }
   const { mesh } = await backEnd({ data, peer: { logger: { debug() {}, info() {}, warn } } })
   expect(await countOf(mesh.peer)).toBe(1)
 })
