@@ -374,19 +374,16 @@ test('signing out without the server asks first, and ends the login at the next 
   expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
 })
 
-test('development removes the service worker of the built app', async () => {
+test('development removes the service worker of the built app', long, async () => {
   await server?.stop()
   await serve('npm run dev')
+  // The worker reloads the page as it ends, so the test logs in first, and then navigates only once.
   const { page } = ada
+  await getAs(page, `${url}/login/ada`)
   await page.goto(url, { waitUntil: 'commit' })
-  // The worker reloads the page as it ends, which may cut any of these calls off.
-  const isGone = async (): Promise<boolean> =>
-    (await navigator.serviceWorker.getRegistration()) === undefined
-  await poll('the end of the worker', () => page.evaluate(isGone).catch(() => false))
-  const goTo = (): Promise<unknown> => page.goto(`${url}/login/ada`, { waitUntil: 'commit' })
-  await poll('the login', () => goTo().then(Boolean, () => false))
   await page.locator('script[src="/@vite/client"]').waitFor({ state: 'attached' })
   await ada.seesDone('Bake a cake')
+  expect(await page.evaluate(() => navigator.serviceWorker.getRegistrations())).toEqual([])
 })
 
 test('a port that is taken ends the start, with what to do', long, async () => {
