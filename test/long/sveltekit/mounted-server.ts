@@ -50,7 +50,7 @@ export async function tryMountedServer(app: string, browser: Browser): Promise<v
   const url = `http://127.0.0.1:${port}/`
   const commands = {
     'vite dev': `exec node_modules/.bin/vite dev --host 127.0.0.1 --port ${port}`,
-    'adapter-node': `HOST=127.0.0.1 PORT=${port} exec node build`
+    'adapter-node': `ORIGIN=${url} HOST=127.0.0.1 PORT=${port} exec node build`
   }
 
   for (const [name, command] of Object.entries(commands)) {
