@@ -122,8 +122,8 @@ const runs: Readonly<Record<string, LongRun>> = {
     needsBuild: true
   },
   production: {
-    script: 'operating/production.ts',
-    shows: 'the starter goes to three servers behind HTTPS, and back from a backup; needs root',
+    script: 'production/run.ts',
+    shows: 'the starter goes live, is restored, and grows to three servers; needs root',
     needsBuild: true
   },
   deployment: {

@@ -70,7 +70,7 @@ describe('links', () => {
   test('every link leads to a file that is published too, and to a heading that it has', () => {
     const published = [
       ...pages,
-      ...projectFiles('docs/**/*.png', 'docs/llms.txt', 'src/cli/deploy/*')
+      ...projectFiles('docs/**/*.png', 'docs/llms.txt', 'src/cli/deploy/**')
     ]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)
@@ -108,7 +108,7 @@ describe('links', () => {
   })
 
   test('every page that the sources name exists', () => {
-    const files = [...sourceFiles('src'), ...projectFiles('src/cli/deploy/*')]
+    const files = [...sourceFiles('src'), ...projectFiles('src/cli/deploy/**')]
     const named = files.flatMap(file => matchesIn(readText(file), /\b(docs\/[\w/-]+\.md)/g))
     expect(named.length).toBeGreaterThan(10)
     expect(named.filter(page => !pages.includes(page))).toEqual([])
@@ -184,9 +184,10 @@ test('the messages in wire.proto match the message table', () => {
 })
 
 test('nginx and Caddy send the same security policy', () => {
-  const [nginx, caddy] = ['nginx.conf', 'Caddyfile'].map(file =>
+  const files = ['nginx.conf', 'Caddyfile', 'app/nginx.conf', 'app/Caddyfile']
+  const [first, ...others] = files.map(file =>
     matchesIn(readText(`src/cli/deploy/${file}`), /Content-Security-Policy "(.+)"/g)
   )
-  expect(nginx).toHaveLength(1)
-  expect(caddy).toEqual(nginx)
+  expect(first).toHaveLength(1)
+  expect(others).toEqual([first, first, first])
 })

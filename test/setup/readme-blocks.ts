@@ -15,7 +15,7 @@ export const pages: readonly string[] = [
  * Matches each part of a page that `npm run tables` writes. Its group has the words that say which
  * part it is.
  */
-export const generatedParts: RegExp = /<!-- generated: ([\w .-]+?) -->\n[\s\S]*?<!-- end -->/g
+export const generatedParts: RegExp = /<!-- generated: ([\w ./-]+?) -->\n[\s\S]*?<!-- end -->/g
 
 export interface Block {
   readonly page: string
@@ -37,6 +37,8 @@ export function readmeBlocks(): readonly Block[] {
     'docs/guides/next-js.md',
     'docs/tutorial.md',
     'docs/going-to-production.md',
+    'docs/growing.md',
+    'docs/operating/four-machines.md',
     'docs/guides/passwords.md'
   ]
   return pages

@@ -8,6 +8,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Concepts', 'docs/concepts.md'],
     ['Tutorial', 'docs/tutorial.md'],
     ['Going to production', 'docs/going-to-production.md'],
+    ['Growing to three servers', 'docs/growing.md'],
     ['Installing', 'docs/guides/installing.md'],
     ['The team board', 'docs/guides/team-board.md']
   ],
@@ -58,6 +59,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Membership', 'docs/operating/membership.md'],
     ['Backups and recovery', 'docs/operating/recovery.md'],
     ['Monitoring', 'docs/operating/monitoring.md'],
+    ['An app of 0.4.0', 'docs/operating/four-machines.md'],
     ['Upgrading', 'docs/upgrading.md'],
     ['Changes', 'CHANGELOG.md']
   ],

@@ -3,7 +3,7 @@
  * `<!-- generated: NAME ARGUMENTS -->` and `<!-- end -->`, and what stands outside these marks is
  * written by hand.
  */
-import { extname } from 'node:path'
+import { basename, extname } from 'node:path'
 import { projectFiles, readText } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
 import {
@@ -25,7 +25,8 @@ import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './o
 
 export const referencePages: readonly string[] = projectFiles(
   'docs/reference/**/*.md',
-  'docs/going-to-production.md'
+  'docs/going-to-production.md',
+  'docs/growing.md'
 )
 
 const languages: Readonly<Record<string, string>> = {
@@ -37,7 +38,7 @@ const languages: Readonly<Record<string, string>> = {
 
 const includedFile = (name: string): string =>
   fenced(
-    `${languages[extname(name)] ?? 'text'} ${name}`,
+    `${languages[extname(name)] ?? 'text'} ${basename(name)}`,
     readText(`src/cli/deploy/${name}`).trimEnd()
   )
 

@@ -47,7 +47,7 @@ export default defineConfig({
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
     for (const path of globSync(sources, { cwd: root }))
       cpSync(join(root, path), join(outDir, path))
-    for (const path of globSync('src/cli/deploy/*', { cwd: root }))
+    for (const path of globSync('src/cli/deploy/**/{*.*,*file}', { cwd: root }))
       cpSync(join(root, path), join(outDir, `${path}.txt`))
     writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
   }

@@ -1,18 +1,25 @@
 /** A window of the starter whose user attaches large photos and voice notes. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { projectFolder } from '../../setup/project.ts'
+import { poll } from '../../setup/scrape.ts'
 import { TaskWindow } from '../../setup/task-window.ts'
 
-export const photoBytes = 10_000_000
+const photoBytes = { small: 2000, large: 10_000_000 }
+/** Of all files that these users attach. */
+export const fileSizes: readonly number[] = [...Object.values(photoBytes), voiceNote().length]
+
+export interface Row {
+  readonly title: string
+  readonly taker: string
+  /** True once the device has the bytes. */
+  readonly hasFile: boolean
+}
 
 /** A decoder passes over what follows the picture, and the device checks the hash of all of it. */
-const photo = Buffer.concat(
-  [readFileSync(join(projectFolder, 'docs/demo.png')), randomBytes(photoBytes)],
-  photoBytes
-)
+function photo(bytes: number): Buffer {
+  const pixel = Buffer.from('R0lGODlhAQABAIAAAAAAAP///ywAAAAAAQABAAACAUwAOw==', 'base64')
+  return Buffer.concat([pixel, randomBytes(bytes)], bytes)
+}
 
 /** A second of a sawtooth as WAV: one channel, 8,000 samples of one byte. */
 function voiceNote(): Buffer {
@@ -26,12 +33,22 @@ function voiceNote(): Buffer {
 }
 
 export class MediaWindow extends TaskWindow {
-  async addWithPhoto(title: string): Promise<void> {
-    await this.#addWith(title, 'image/png', photo)
+  async addWithPhoto(title: string, size: keyof typeof photoBytes): Promise<void> {
+    await this.#addWith(title, 'image/gif', photo(photoBytes[size]))
   }
 
   async addWithVoiceNote(title: string): Promise<void> {
     await this.#addWith(title, 'audio/wav', voiceNote())
+  }
+
+  rows(): Promise<Row[]> {
+    return this.page.locator('li').evaluateAll(items =>
+      items.map(item => ({
+        title: item.querySelector<HTMLInputElement>('[aria-label=Title]')?.value ?? '',
+        taker: item.querySelector('span')?.textContent.replace('taken by ', '') ?? '',
+        hasFile: item.querySelector('[src^="blob:"]') !== null
+      }))
+    )
   }
 
   async seesPhotoOf(title: string): Promise<void> {
@@ -52,11 +69,12 @@ export class MediaWindow extends TaskWindow {
 
   /** The user comes back to the tab, and taps the offer. */
   async takesNewVersion(): Promise<void> {
-    await this.page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
-    await Promise.all([
-      this.page.waitForEvent('load'),
-      this.page.getByRole('button', { name: 'Update' }).click()
-    ])
+    const offer = this.page.getByRole('button', { name: 'Update' })
+    await poll('the offer', async () => {
+      await this.page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+      return offer.isVisible()
+    })
+    await Promise.all([this.page.waitForEvent('load'), offer.click()])
   }
 
   /** Returns the function that gives the link its speed back. */

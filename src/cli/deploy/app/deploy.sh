@@ -1,0 +1,33 @@
+# bash deploy.sh [BACKUP]: installs the app in this folder, restores BACKUP, and starts the app.
+set -e -o pipefail
+. ./machines.sh
+web=${TO:-$web}
+
+npm run build
+ssh root@$web 'rm -rf /opt/my-app.next && mkdir /opt/my-app.next'
+tar -cz --exclude=./node_modules --exclude=./data --exclude=./.git --exclude=./backups . |
+  ssh root@$web tar -xz --no-same-owner -C /opt/my-app.next
+# The running version is not touched until the next one is whole.
+ssh root@$web sh -e <<END
+id my-app || useradd --system my-app
+install -d -o my-app -m 700 /var/lib/my-app
+npm ci --prefix /opt/my-app.next --omit=dev
+rm -rf /opt/my-app.last
+[ ! -d /opt/my-app ] || mv /opt/my-app /opt/my-app.last
+mv /opt/my-app.next /opt/my-app
+END
+
+if [ -n "$1" ]; then
+  ssh root@$web install -o my-app -m 400 /dev/stdin /var/lib/my-app.tar.gz < "$1"
+  app restore /var/lib/my-app.tar.gz
+fi
+
+ssh root@$web sh -e <<END
+rm -f /var/lib/my-app.tar.gz
+cp /opt/my-app/my-app.service /etc/systemd/system/
+systemctl daemon-reload
+systemctl enable my-app
+systemctl restart my-app
+curl -fs --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:3000/mesh/health ||
+  { journalctl -u my-app -n 30; exit 1; }
+END

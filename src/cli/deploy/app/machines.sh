@@ -1,0 +1,13 @@
+web=10.0.0.1
+domain=tasks.example
+# These two are for later, when the app gets more servers.
+servers=''
+network=10.0.0.0/24
+
+# "app status" runs "dynamesh status" beside the app, and "on 10.0.0.2 status" on that server.
+app() { run_as my-app $web "$@"; }
+on() { run_as dynamesh "$@"; }
+run_as() {
+  ssh root@$2 "cd / && runuser -u $1 -- /opt/$1/node_modules/.bin/dynamesh" \
+    "$(printf '%q ' "${@:3}") --data /var/lib/$1"
+}

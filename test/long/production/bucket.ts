@@ -1,0 +1,37 @@
+/** MinIO at `https://s3.example/files`. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createServer } from 'node:tls'
+import { AwsClient } from 'aws4fetch'
+import { installedMinio, startMinio } from '../../setup/minio.ts'
+import { router } from './machines.ts'
+
+export interface Bucket {
+  /** For the commands of the page. */
+  readonly variables: Readonly<Record<string, string>>
+  ask(path: string, request?: RequestInit): Promise<string>
+}
+
+/** It ends with this process. */
+export async function startBucket(folder: string): Promise<Bucket> {
+  const { options } = await startMinio(installedMinio ?? 'minio', folder)
+  const [cert, key] = ['fullchain', 'privkey'].map(name =>
+    readFileSync(join(folder, `tls/${name}.pem`))
+  )
+  createServer({ cert, key }, socket => {
+    const inner = connect(Number(new URL(options.bucketUrl).port), '127.0.0.1')
+    pipeline(socket, inner, socket, () => {})
+  }).listen(443, router)
+  const client = new AwsClient({ ...options, service: 's3', region: 'us-east-1' })
+  return {
+    variables: { KEY_ID: options.accessKeyId, KEY_SECRET: options.secretAccessKey },
+    async ask(path, request) {
+      const answer = await client.fetch(options.bucketUrl + path, request)
+      assert.equal(answer.status, 200)
+      return answer.text()
+    }
+  }
+}

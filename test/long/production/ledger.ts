@@ -1,0 +1,63 @@
+/** What the users have done, to compare with what a new device shows. */
+import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { poll } from '../../setup/scrape.ts'
+import type { MediaWindow, Row } from './media-window.ts'
+
+export interface User {
+  readonly name: string
+  readonly window: MediaWindow
+}
+
+const restMs = 1500
+
+export class Ledger {
+  readonly #rows = new Map<string, Row>()
+  #begun = 0
+
+  get photos(): number {
+    return [...this.#rows.values()].filter(({ hasFile }) => hasFile).length
+  }
+
+  get summary(): string {
+    const actions = [...this.#rows.values()].filter(({ taker }) => taker !== '').length
+    return `${this.#rows.size} tasks, ${this.photos} files, ${actions} actions`
+  }
+
+  note(title: string, fields: Partial<Row> = {}): void {
+    this.#rows.set(title, { title, taker: '', hasFile: false, ...fields })
+  }
+
+  /** Adds a task with a photo, takes it, and types into its title. Each would show if it came twice. */
+  async work({ name, window }: User): Promise<void> {
+    const title = `${name} ${++this.#begun}`
+    await window.addWithPhoto(title, 'small')
+    await window.press(title, 'Take')
+    await window.task(title).getByLabel('Title').fill(`${title} typed`)
+    this.note(`${title} typed`, { taker: name, hasFile: true })
+  }
+
+  /** The users work before, during and after the event. */
+  async during<T>(users: readonly User[], event: () => Promise<T>): Promise<T> {
+    const over = new AbortController()
+    const working = users.map(async user => {
+      while (!over.signal.aborted) await this.work(user).then(() => pause(restMs))
+      await this.work(user)
+    })
+    const [result] = await Promise.all([event().finally(() => over.abort()), ...working])
+    return result
+  }
+
+  /** Resolves when the window shows each row once and no other, and has loaded all files. */
+  async isShownBy(window: MediaWindow): Promise<void> {
+    const expected = [...this.#rows.values()].sort(byTitle)
+    const shown = async (): Promise<readonly Row[]> => (await window.rows()).toSorted(byTitle)
+    await poll('the rows', async () => isDeepStrictEqual(await shown(), expected)).catch(() => {})
+    assert.deepEqual(await shown(), expected)
+    await window.page.evaluate(() => Promise.all([...document.images].map(one => one.decode())))
+    assert.deepEqual(await window.page.getByRole('alert').allInnerTexts(), [])
+  }
+}
+
+const byTitle = (one: Row, other: Row): number => one.title.localeCompare(other.title)
