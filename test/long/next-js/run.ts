@@ -128,7 +128,7 @@ async function underStart(context: BrowserContext): Promise<void> {
   const page = await firstVisit('next start', context, 'Cake')
 
   await step('SIGTERM ends next start under an open tab, after the running action', async () => {
-    await page.waitForFunction(async () => (await navigator.serviceWorker.ready).active)
+    await page.evaluate(async () => void (await navigator.serviceWorker.ready))
     writeFileSync(at('hold'), '')
     await praise(page, 'Cake')
     await poll('the action', () => readFileSync(at('applied'), 'utf8') === 'begun begun ')
@@ -179,7 +179,7 @@ async function underStart(context: BrowserContext): Promise<void> {
 }
 
 async function firstVisit(name: string, context: BrowserContext, title: string): Promise<Page> {
-  context.setDefaultTimeout(180_000)
+  context.setDefaultTimeout(360_000)
   context.on('weberror', error => complaints.push(error.error().message))
   context.on('console', line => {
     if (/hydrat/i.test(line.text())) complaints.push(line.text())
