@@ -22,3 +22,5 @@ server.on('error', ({ message }) => {
 /** Lets running actions end. */
 const stop = (code: number) => void app.mesh.stop().then(() => process.exit(code))
 for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop(0))
+// The store stops by itself if its folder goes. The supervisor then starts the app again.
+app.mesh.peer.stopped().subscribe(reason => reason && stop(1))
