@@ -1,7 +1,7 @@
 /** The folder of an app: in use, unwritable, with a wrong key, or lost. */
 import { rmSync } from 'node:fs'
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/server.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
@@ -34,6 +34,15 @@ test('the first start makes a private key, and says so without showing it', asyn
   expect(warnings.join()).not.toContain(await readFile(join(data, 'key'), 'utf8'))
   for (const name of ['key', 'server', 'control.sock'])
     expect((await stat(join(data, name))).mode & 0o077, name).toBe(0)
+})
+
+test('a command that finds no peer leads to the app, and not to a second store', async () => {
+  const { mesh, data, warnings } = await backEnd({ startAnew: true })
+  expect(warnings.join()).not.toMatch(/volume/)
+  const beside = await runCommand(['status'], { folder: dirname(data) })
+  expect(beside.stderr).toContain(`add --data ${data}`)
+  await mesh.stop()
+  expect((await runCommand(['status', '--data', data])).stderr).toContain('start that app')
 })
 
 test('a start waits for a folder that is in use, for a bounded time', async () => {

@@ -139,7 +139,7 @@ test.each([
   [{ peer: { storage: 'memory' } }, /peer\.storage is set by startServer/],
   [
     { key: 'my password', startAnew: true },
-    /^The given key: This is not the key of a cluster(?!.*password)/
+    /^DYNAMESH_KEY, or the option key: This is not the key of a cluster(?!.*password)/
   ]
 ])('%o is refused, and says why', async (options, message) => {
   const valid = { cluster: 'shop', data: await temporaryFolder(), login: () => undefined }

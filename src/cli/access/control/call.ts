@@ -4,7 +4,9 @@
  * just closes the connection. If the peer hangs, an interruption, or a long silence, ends the wait.
  */
 import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
+import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { pipeline } from 'node:stream/promises'
 import {
@@ -14,6 +16,7 @@ import {
   type ErrorCode,
   type WriteOutcome
 } from '../../../core/errors.ts'
+import { appNames } from '../../../platforms/nodejs/app/layout.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../core/limits.ts'
 import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/frame.ts'
@@ -254,7 +257,7 @@ function outcomeOf(operation: string): WriteOutcome {
 function connectionError(socket: ControlSocket, operation: string, error: Error): StoreError {
   const code = 'code' in error ? error.code : undefined
   if (code === 'ENOENT' || code === 'ECONNREFUSED' || code === 'ENOTDIR') {
-    const message = `No peer is running on the data folder ${socket.folder}. Start one with \`dynamesh start\`, or name another folder with --data.`
+    const message = `No peer is running on the data folder ${socket.folder}. ${adviceFor(socket.folder)}`
     return new StoreError('ERR_NETWORK', message, { cause: error })
   }
   if (code === 'EACCES')
@@ -300,4 +303,14 @@ function parsePlain(body: Uint8Array): Plain {
   } catch {
     return {}
   }
+}
+
+/** `dynamesh start` would give somebody who has an app a second, empty store. */
+function adviceFor(folder: string): string {
+  const isOfApp = (one: string): boolean => existsSync(join(one, appNames.label))
+  if (isOfApp(folder)) return 'It is the folder of an app, so start that app.'
+  const beside = join(dirname(folder), 'data')
+  return isOfApp(beside)
+    ? `There is an app in ${beside}. To reach it, add --data ${beside}.`
+    : 'Start one with `dynamesh start`, or name another folder with --data.'
 }

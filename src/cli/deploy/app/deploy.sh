@@ -5,7 +5,8 @@ web=${TO:-$web}
 
 npm run build
 ssh root@$web 'rm -rf /opt/my-app.next && mkdir /opt/my-app.next'
-tar -cz --exclude=./node_modules --exclude=./data --exclude=./.git --exclude=./backups . |
+tar -cz --exclude=./node_modules --exclude=./data --exclude=./.git --exclude=./backups \
+  --exclude='.env*' --exclude='*.key' . |
   ssh root@$web tar -xz --no-same-owner -C /opt/my-app.next
 # The running version is not touched until the next one is whole.
 ssh root@$web sh -e <<END

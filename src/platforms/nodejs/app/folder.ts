@@ -103,7 +103,10 @@ async function keyOf(
     await writeWhole(file, createKey(), unlessThere)
   }
   const key = settings.key ?? (await readFile(file, 'utf8'))
-  const authority = checkedAuthority(key, settings.key === undefined ? file : 'The given key')
+  const authority = checkedAuthority(
+    key,
+    settings.key === undefined ? file : 'DYNAMESH_KEY, or the option key'
+  )
   const known = [authority, ...settings.earlierAuthorities]
   if (label !== undefined && !known.includes(label.authority) && !startAnew)
     throw otherKeyError(folder)

@@ -58,7 +58,8 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   // Each attempt looks at the folder again, since the process before it may have changed it.
   const [opened, peer] = await onceFree(settings, async () => {
     const found = await openAppFolder(settings)
-    if (found.isKeyNew)
+    // In development an empty folder is meant, and a warning there would teach people to ignore it.
+    if (found.isKeyNew && !settings.startAnew)
       logger.warn(
         `${folder} had no key, so this is a new app with a new key. If the app has run before, its ` +
           'volume is lost or not mounted: stop it, and mount the volume or restore a backup.'
