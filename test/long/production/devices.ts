@@ -52,7 +52,14 @@ export class Devices {
     const pages = this.#browser.contexts().flatMap(context => context.pages())
     const texts = pages.map(async page => {
       const lines = await page.locator('header, p').allInnerTexts().catch(String)
-      return `${page.url()}: ${String(lines)}`
+      const workers = await page
+        .evaluate(async () => {
+          const { installing, waiting, active } =
+            (await navigator.serviceWorker.getRegistration()) ?? {}
+          return [installing, waiting, active].map(worker => worker?.state)
+        })
+        .catch(String)
+      return `${page.url()}: ${String(lines)}\nservice workers: ${String(workers)}`
     })
     return (await Promise.all(texts)).join('\n')
   }
