@@ -132,6 +132,22 @@ test('a stranger signs up by keyboard, and is shown by name', async () => {
     expect(statSync(join(app, 'volume', file)).mode & 0o077).toBe(0)
 })
 
+test('requests for the server go past the service worker, so they hold up no new version', async () => {
+  const page = await ada.page.context().newPage()
+  onTestFinished(() => page.close())
+  await page.goto(url)
+  const sourceOf = (path: string): Promise<unknown> =>
+    page.evaluate(name => {
+      const [entry] = performance.getEntriesByName(location.origin + name)
+      return entry && String(Reflect.get(entry, 'workerMatchedSourceType'))
+    }, path)
+  for (const path of ['/mesh/health', '/api/auth/ok']) {
+    await page.evaluate(name => fetch(name).then(response => response.text()), path)
+    await poll(path, async () => (await sourceOf(path)) !== undefined)
+    expect(await sourceOf(path)).toBe('network')
+  }
+})
+
 test('the forms say what is wrong, and lead to the rows without scripts', async () => {
   const visitor = await visit('/signup', { javaScriptEnabled: false })
   const { page } = visitor

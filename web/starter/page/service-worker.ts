@@ -27,6 +27,15 @@ precacheAndRoute(
   }
 )
 
+type Install = Event & { addRoutes?(routes: object[]): Promise<void> }
+
+// Chromium holds a new version back, for minutes, if a request wakes the old worker just as it stops.
+// So the requests that the page sends all the time go past the worker.
+addEventListener('install', (event: Install) => {
+  const past = (urlPattern: string) => ({ condition: { urlPattern }, source: 'network' })
+  event.addRoutes?.(['/mesh/*', '/api/*'].map(past)).catch(() => {})
+})
+
 // A new version takes over when the user asks for it (`new-version.tsx`), or all tabs are closed.
 addEventListener('message', () => void self.skipWaiting())
 
