@@ -112,7 +112,9 @@ async function underDev(context: BrowserContext): Promise<void> {
       // Next.js fetches the server components of an open page again after an edit.
       const refreshed = page.waitForResponse(answer => answer.url().includes('_rsc'))
       edit(reason, (reason = next))
-      await (await refreshed).finished()
+      await refreshed
+      // Playwright may never tell the end of that answer, but this one has a known end.
+      await htmlFor('ada')
     }
     await praise(page, 'Jam')
     await press(page, reason)
