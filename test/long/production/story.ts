@@ -332,12 +332,14 @@ async function loseAllMachines(): Promise<void> {
   await devices.leave(ben.window)
   replace(web, second, third)
   await ledger.work(ada)
-  const unit = readFileSync(join(operator.app, 'my-app.service'), 'utf8')
-  operator.edit('my-app.service', /^.*DYNAMESH_JOIN.*\n/m, '')
+  await operator.run(
+    'cp node_modules/dynamesh/src/cli/deploy/app/{my-app.service,Caddyfile,nginx.conf} .'
+  )
   await restore()
   ben = await enter('ben', 'login')
   await whileUsersWork(addServers)
-  operator.edit('my-app.service', /[^]+/, unit)
+  operator.changeFiles('2. Lead devices to all three')
+  await operator.run(proxyCommands())
   await audit("all machines are lost, and the app's backup alone brings three servers back")
 }
 
