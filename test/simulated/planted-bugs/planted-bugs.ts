@@ -124,8 +124,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'retired-while-offline',
     breaks: 'a restored device retires the actors of its other life',
     file: 'store/collections/formats.ts',
-    find: 'siblings.every(isAtOwners)',
-    replace: 'siblings.every(() => isAtOwners)',
+    find: 'encodeStore(siblings.every(isAtOwners)',
+    replace: 'encodeStore(siblings.every(() => isAtOwners)',
     foundBy: 'unit/store/data-types/histories.test.ts'
   },
   {
