@@ -1,8 +1,18 @@
 /** A checkout of a release, in which a later product stands in place of the release's own. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../setup/project.ts'
+
+/** Private modules below `src/` that earlier tests import, with their present places. */
+const movedModules = {
+  'cli/access/control/endpoint.ts': 'platforms/nodejs/control/endpoint.ts',
+  'cli/access/control/frame.ts': 'platforms/nodejs/control/frame.ts',
+  'cli/access/control/server.ts': 'platforms/nodejs/control/server.ts',
+  'cli/access/list-pages.ts': 'platforms/nodejs/control/list-pages.ts',
+  'cli/access/ring-tools.ts': 'platforms/nodejs/control/ring-tools.ts',
+  'cli/terminal/escape.ts': 'support/escape.ts'
+}
 
 /** It is a clone, because some tests read still earlier releases from the history. */
 export function checkOut(commit: string, tree: string): void {
@@ -19,6 +29,9 @@ export function putProductInto(tree: string, build: string): void {
     rmSync(join(tree, part), { recursive: true, force: true })
     cpSync(join(build, part), join(tree, part), { recursive: true })
   }
+  for (const [before, now] of Object.entries(movedModules))
+    if (existsSync(join(tree, 'src', now)))
+      symlinkSync(join(tree, 'src', now), join(tree, 'src', before))
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
   for (const name of readdirSync(join(build, 'node_modules')))
