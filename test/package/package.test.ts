@@ -430,7 +430,7 @@ describe('the declarations of', () => {
   const entries = Object.entries(exports).filter(
     ([path]) => !path.endsWith('.json') && !path.startsWith('./carried/')
   )
-  const needsNodejsTypes = ['./http', './level']
+  const needsNodejsTypes = ['./http', './level', './server']
   const resolutions = { 'Node.js': ['--module', 'nodenext'], 'a bundler': ['--module', 'preserve'] }
 
   // Each entry is compiled alone, because a library that one of them names is there for all.
