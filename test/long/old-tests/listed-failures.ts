@@ -15,6 +15,12 @@ export interface ListedFailure {
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
   a7f23a8: [
     {
+      file: 'test/nodejs/files/urls.test.ts',
+      titles: ['the open downloads of a user are bounded'],
+      kind: 'corrected',
+      reason: 'It expects 429 for a download beyond the bound, which left holes in an album.'
+    },
+    {
       file: 'test/nodejs/files/one-device.test.ts',
       titles: ['an action stays held while the files are closed, and goes on when they open'],
       kind: 'corrected',

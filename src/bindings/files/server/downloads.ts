@@ -1,20 +1,16 @@
 /** Gives files, with the conditions and the ranges of RFC 9110, and bounds the open answers. */
-import { Counts } from '../../../core/containers/counts.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
+import { DownloadTurns, type Reader } from './download-turns.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wraps } from './wrapped-storage.ts'
 
-/** Who downloads. All who fetch public files without a login are `undefined`. */
-type Reader = string | undefined
-
-const downloadsMax = { ofUser: 128, ofPublic: 1024 } as const
 export const plainType = 'application/octet-stream'
 
 export class Downloads {
   readonly #files: StoredFiles
   readonly #silenceMs: number
-  readonly #open = new Counts<Reader>()
+  readonly #turns = new DownloadTurns()
 
   constructor(files: StoredFiles, silenceMs: number) {
     this.#files = files
@@ -28,21 +24,24 @@ export class Downloads {
     const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
     if (storage.extended !== undefined && (request.method === 'HEAD' || isDirect))
       return this.serve(request, path, reader, headers)
-    const found = await this.#files.read(path)
-    // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
-    if (found instanceof URL) return Response.json({ url: found.href })
+    // A download that waits must not hold its file open.
+    const leave = await this.#turns.take(reader, request.signal)
+    let found: ReadableStream<Uint8Array> | URL | undefined
     try {
+      found = await this.#files.read(path)
+      // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
+      if (found instanceof URL) return (leave(), Response.json({ url: found.href }))
       // A device goes on where its download broke off, and `read` always begins at the start.
       const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
       const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
-      const body = await this.#bounded(request, reader, async () =>
-        range === undefined ? found : found.pipeThrough(slicing(...range))
-      )
+      const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))
+      const body = watched(wanted, request.signal, this.#silenceMs, leave)
       if (range === undefined) return new Response(body, { headers })
       const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
       return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
     } catch (error) {
-      await found.cancel().catch(() => {})
+      leave()
+      if (!(found instanceof URL)) await found?.cancel().catch(() => {})
       throw error
     }
   }
@@ -72,19 +71,13 @@ export class Downloads {
     return new Response(body, { status: range === undefined ? 200 : 206, headers })
   }
 
-  /** Counts the stream while it is open, and ends it when its client leaves or stops reading. */
+  /** Has a turn while the stream is open, and ends it when its client leaves or stops reading. */
   async #bounded(
     { signal }: Request,
     reader: Reader,
     open: () => Promise<ReadableStream<Uint8Array>>
   ): Promise<ReadableStream<Uint8Array>> {
-    const most = reader === undefined ? downloadsMax.ofPublic : downloadsMax.ofUser
-    if ((this.#open.get(reader) ?? 0) >= most)
-      throw new Refusal(429, 'ERR_OVERLOADED', `At most ${most} downloads may be open at once.`, {
-        'retry-after': '1'
-      })
-    this.#open.add(reader, 1)
-    const leave = (): void => this.#open.add(reader, -1)
+    const leave = await this.#turns.take(reader, signal)
     try {
       return watched(await open(), signal, this.#silenceMs, leave)
     } catch (error) {
