@@ -14,4 +14,9 @@ export type {
   FilePage,
   GroupOptions
 } from '../bindings/files/server/stored-files.ts'
-export { s3Storage, type S3Options } from '../bindings/files/server/s3-storage.ts'
+export type { S3Credentials } from '../bindings/files/server/s3-keys.ts'
+export {
+  s3Storage,
+  type S3Options,
+  type S3RoleOptions
+} from '../bindings/files/server/s3-storage.ts'

@@ -1,6 +1,7 @@
 /**
  * The calls of S3 that `s3Storage` makes, for one bucket `files` in memory. It checks no signature.
- * The same tests run against MinIO where it is installed, which keeps this one honest.
+ * The same tests run against MinIO and SeaweedFS where they are installed, which keeps this one
+ * honest. It lists as SeaweedFS does, which asks more of a caller than S3.
  */
 import { createHash, randomUUID } from 'node:crypto'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
@@ -37,7 +38,11 @@ export function smallS3(): RequestListener {
       return slash < 0 ? key : key.slice(0, slash + 1)
     }
     const keys = [...objects.keys()].filter(key => key.startsWith(prefix))
-    const names = [...new Set(keys.map(nameOf))].filter(name => name > after).sort()
+    // A folder is sorted by its name without the slash, and a start must lie within the prefix.
+    const rank = (name: string): string => name.replace(/\/$/, '').replaceAll('/', '\0')
+    const names = [...new Set(keys.map(nameOf))]
+      .filter(name => after === '' || (after.startsWith(prefix) && rank(name) > rank(after)))
+      .sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
     const page = names.slice(0, Math.min(Number(query.get('max-keys') ?? pageKeys), pageKeys))
     const elements = page.map(name => {
       const object = objects.get(name)

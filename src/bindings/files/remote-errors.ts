@@ -49,11 +49,13 @@ export function errorOfS3(status: number, text: string): StoreError {
   const code = s3CodeOf(text)
   if (code === 'NoSuchKey') return missingError(false)
   if (code === 'InvalidRange') return otherSize()
-  if (code === undefined && status !== 413) return foreignAnswer(status)
+  if (code === undefined && status !== 413 && status !== 501) return foreignAnswer(status)
   const message =
-    code === undefined
-      ? 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
-      : `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
+    status === 501
+      ? 'S3 answered 501. Files need a server that knows the header If-None-Match.'
+      : code === undefined
+        ? 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
+        : `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
   return new StoreError('ERR_NETWORK', message, { details: { status } })
 }
 

@@ -26,7 +26,7 @@ import { endWithThisProcess } from '../../setup/own-children.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import { startNginx } from './nginx.ts'
 import type { App } from './page.ts'
-import { freePort, startSeaweed } from './seaweed.ts'
+import { freePort, seaweedFor } from './seaweed.ts'
 import { videoLives } from './video.ts'
 import { waitFor } from './waiting.ts'
 
@@ -54,7 +54,7 @@ const s3 =
     ? minio === undefined
       ? undefined
       : (await startMinio(minio, folder)).options
-    : await startSeaweed(weed, folder, origin)
+    : await seaweedFor(origin, weed, folder)
 process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const [port, secret, link] = [
   await freePort(),

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createServer } from 'node:tls'
 import { AwsClient } from 'aws4fetch'
-import { installedMinio, startMinio } from '../../setup/minio.ts'
+import { startMinio } from '../../setup/minio.ts'
+import { installed } from '../../setup/s3-server.ts'
 import { router } from './machines.ts'
 
 export interface Bucket {
@@ -17,7 +18,7 @@ export interface Bucket {
 
 /** It ends with this process. */
 export async function startBucket(folder: string): Promise<Bucket> {
-  const { options } = await startMinio(installedMinio ?? 'minio', folder)
+  const { options } = await startMinio(installed('minio') ?? 'minio', folder)
   const [cert, key] = ['fullchain', 'privkey'].map(name =>
     readFileSync(join(folder, `tls/${name}.pem`))
   )

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { ensureBrowser } from '../../setup/browser.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { Shell } from '../../setup/followed-page.ts'
-import { installedMinio } from '../../setup/minio.ts'
+import { installed } from '../../setup/s3-server.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 const create = `node ${projectFolder}/dist/cli/main.js create my-app; cd my-app`
@@ -34,7 +34,7 @@ const stories = {
 if (process.platform !== 'linux' || process.getuid?.() !== 0)
   throw new Error('Network namespaces need Linux and root.')
 ensurePrograms({ caddy: 'caddy', nginx: 'nginx', openssl: 'openssl', ip: 'iproute2', curl: 'curl' })
-assert.ok(installedMinio, 'Put minio on the PATH. conda-forge has it as minio-server.')
+assert.ok(installed('minio'), 'Put minio on the PATH. conda-forge has it as minio-server.')
 ensureBrowser()
 const word = process.argv.slice(2).find(each => !each.startsWith('--'))
 const chosen = Object.entries(stories).filter(([name]) => name === (word ?? name))

@@ -1,4 +1,4 @@
-/** Buckets for tests: a small S3 in memory, and MinIO if `minio` is on the PATH. */
+/** Buckets for tests: a small S3 in memory, and MinIO and SeaweedFS if they are on the PATH. */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, request as forward, type RequestListener } from 'node:http'
@@ -10,34 +10,48 @@ import {
   folderStorage,
   s3Storage,
   type FilesHandlerOptions,
-  type FileStorage
+  type FileStorage,
+  type S3Options
 } from '../../../src/entry/files-server.ts'
-import { installedMinio, startMinio } from '../../setup/minio.ts'
+import { startMinio } from '../../setup/minio.ts'
+import { installed, type S3Server } from '../../setup/s3-server.ts'
+import { startSeaweed } from '../../setup/seaweed.ts'
 import { smallS3 } from '../../setup/small-s3.ts'
 import { serve, type Middleware } from './file-server.ts'
 
-export const s3Servers: readonly string[] = ['a small S3', ...(installedMinio ? ['MinIO'] : [])]
+const realServers = [
+  { name: 'MinIO', program: installed('minio'), start: startMinio },
+  { name: 'SeaweedFS', program: installed('weed'), start: startSeaweed }
+].filter(({ program }) => program !== undefined)
+
+export const s3Servers: readonly string[] = ['a small S3', ...realServers.map(({ name }) => name)]
 
 export const storages: readonly string[] = ['a folder', ...s3Servers]
 
-let minio: ReturnType<typeof startMinio> | undefined
+const started = new Map<string, Promise<S3Server>>()
 let folder: string | undefined
 
 /** Call it after the tests of a file. */
-export async function stopMinio(): Promise<void> {
-  await (await minio)?.stop()
+export async function stopBuckets(): Promise<void> {
+  for (const server of started.values()) await (await server).stop()
   if (folder !== undefined) rmSync(folder, { recursive: true })
-  minio = folder = undefined
+  started.clear()
+  folder = undefined
 }
 
 /** An empty folder of a bucket, behind a proxy whose `before` a test can replace. */
-export async function bucketOn(
-  server: string
-): Promise<{ readonly storage: FileStorage; readonly proxy: { before?: Middleware | undefined } }> {
+export async function bucketOn(server: string): Promise<{
+  readonly storage: FileStorage
+  readonly options: S3Options
+  readonly proxy: { before?: Middleware | undefined }
+}> {
   let [listener, key] = [smallS3(), { accessKeyId: 'test', secretAccessKey: 'test' }]
-  if (server === 'MinIO') {
-    folder ??= mkdtempSync(join(tmpdir(), 'dynamesh-minio-'))
-    const { options } = await (minio ??= startMinio(installedMinio ?? '', folder))
+  const real = realServers.find(({ name }) => name === server)
+  if (real !== undefined) {
+    folder ??= mkdtempSync(join(tmpdir(), 'dynamesh-buckets-'))
+    const starting = started.get(server) ?? real.start(real.program ?? '', folder)
+    started.set(server, starting)
+    const { options } = await starting
     ;[listener, key] = [proxyTo(new URL(options.bucketUrl).origin), options]
   }
   const proxy: { before?: Middleware | undefined } = {}
@@ -50,7 +64,8 @@ export async function bucketOn(
   const { port } = front.address() as AddressInfo
   // A plus is easily signed or read as a space.
   const bucketUrl = `http://127.0.0.1:${port}/files/c++${crypto.randomUUID()}`
-  return { storage: s3Storage({ ...key, bucketUrl }), proxy }
+  const options = { ...key, bucketUrl }
+  return { storage: s3Storage(options), options, proxy }
 }
 
 /** The handler on one of `storages`. */

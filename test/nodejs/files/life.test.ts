@@ -6,10 +6,10 @@ import { folderStorage } from '../../../src/entry/files-server.ts'
 import type { FileReference, Files } from '../../../src/entry/nodejs-files.ts'
 import { testCluster } from '../../../src/entry/testing.ts'
 import { until } from '../../setup/until.ts'
-import { serveOn, storages, stopMinio } from './buckets.ts'
+import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { areEqual, blobOf, code, refusal, sent, serve } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 const deleted = { code: 'ERR_NOT_FOUND', details: { isDeleted: true } }
 const kinds = (files: Files) =>

@@ -7,10 +7,10 @@ import { nodejsListener } from '../../../src/entry/http.ts'
 import type * as Device from '../../../src/entry/nodejs-files.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
 import { until } from '../../setup/until.ts'
-import { serveOn, stopMinio, storages } from './buckets.ts'
+import { serveOn, stopBuckets, storages } from './buckets.ts'
 import { areEqual, blobOf, code, sent, serve } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 async function openOld(root: string, url: string, user: string): Promise<Device.Files> {
   const { openFiles } = await entryOfRelease<typeof Device>('30c5d839', 'nodejs-files')

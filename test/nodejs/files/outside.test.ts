@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { afterAll, describe, expect, test } from 'vitest'
 import { until } from '../../setup/until.ts'
-import { bucketOn, s3Servers, stopMinio } from './buckets.ts'
+import { bucketOn, s3Servers, stopBuckets } from './buckets.ts'
 import { areEqual, blobOf, code, sent, serve, type Middleware } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 const answering =
   (status: number, headers: Record<string, string>, body = ''): Middleware =>

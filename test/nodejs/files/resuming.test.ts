@@ -7,10 +7,10 @@ import { folderStorage } from '../../../src/entry/files-server.ts'
 import { droppingLink } from '../../setup/dropping-link.ts'
 import { long } from '../../setup/sample.ts'
 import { until } from '../../setup/until.ts'
-import { serveOn, storages, stopMinio } from './buckets.ts'
+import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { areEqual, blobOf, code, refusal, sent, serve, type Middleware } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 /** Lets the first requests with a body pass, and breaks the later ones. */
 function passing(bodies: number, seen = { bytes: 0, broken: 0 }): Middleware {
@@ -47,7 +47,10 @@ describe.each(storages)('with %s', kind => {
   test('an upload and a download go on after a restart', async () => {
     const { root, front, open, unfinished } = await serveOn(kind)
     const [seen, blob] = [{ bytes: 0, broken: 0 }, blobOf(6_000_000)]
-    front.before = passing(1, seen)
+    const breaking = passing(1, seen)
+    // The second part hangs. Broken, it would be sent again, and might arrive after the restart.
+    front.before = (request, response, next) =>
+      request.method === 'PUT' && seen.bytes > 0 ? seen.broken++ : breaking(request, response, next)
     const first = await open('ada')
     const video = await first.add('board', blob)
     await until(() => seen.broken > 0)

@@ -1,10 +1,10 @@
 /** The URL of a file: RFC 9110 and 9111, grants, and the bounds of downloads. */
 import { afterAll, describe, expect, test } from 'vitest'
 import { fileUrl } from '../../../src/entry/files-server.ts'
-import { serveOn, storages, stopMinio } from './buckets.ts'
+import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { blobOf, sent, serve } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 const headersOf = (response: Response) => Object.fromEntries(response.headers)
 
@@ -124,16 +124,27 @@ async function downloading(clientTimeoutMs: number) {
   const ada = await open('ada')
   const photo = await ada.add('board', blobOf(10))
   await sent(ada)
-  return (user: string) => handle(new Request(ada.url(photo), { headers: { 'x-user': user } }))
+  return (user: string, signal: AbortSignal | null = null) =>
+    handle(new Request(ada.url(photo), { headers: { 'x-user': user }, signal }))
 }
 
-test('the open downloads of a user are bounded', async () => {
+test('a download beyond the bound waits for its turn, and only too many of those are refused', async () => {
   const download = await downloading(600_000)
-  const answers = await Promise.all(Array.from({ length: 140 }, () => download('bob')))
-  expect(answers.filter(({ status }) => status === 429)).toHaveLength(12)
+  const open = await Promise.all(Array.from({ length: 128 }, () => download('bob')))
+  const clients = Array.from({ length: 2049 }, () => new AbortController())
+  const waiting = clients.map(({ signal }) => download('bob', signal))
+  const [refused, index] = await Promise.race(
+    waiting.map(async (answer, at) => [await answer, at] as const)
+  )
+  expect(refused.status).toBe(429)
   expect((await (await download('cyd')).bytes()).length).toBe(10)
-  for (const { body } of answers) await body?.cancel()
-  expect((await (await download('bob')).bytes()).length).toBe(10)
+  // Those who leave take no turn, and one free turn serves all who stay.
+  const staying = waiting.filter((_, at) => at % 100 === 0 && at !== index)
+  for (const [at, client] of clients.entries()) if (at % 100 !== 0) client.abort()
+  await open.pop()?.body?.cancel()
+  const sizes = await Promise.all(staying.map(async each => (await (await each).bytes()).length))
+  expect(new Set(sizes)).toEqual(new Set([10]))
+  for (const { body } of open) await body?.cancel()
 })
 
 test('a download that stands still ends', async () => {

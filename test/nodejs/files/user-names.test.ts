@@ -4,10 +4,10 @@ import { z } from 'zod'
 import { actionsOf, defineAction, serveActions } from '../../../src/entry/actions.ts'
 import { text } from '../../../src/entry/public.ts'
 import { testCluster } from '../../../src/entry/testing.ts'
-import { serveOn, stopMinio, storages } from './buckets.ts'
+import { serveOn, stopBuckets, storages } from './buckets.ts'
 import { blobOf, code, refusal, sent } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 /** 512 bytes, nearly all of which need escaping. */
 const longest = `https://idp.example/|${'ü:/'.repeat(122)}ada`

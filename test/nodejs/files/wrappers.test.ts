@@ -6,10 +6,10 @@ import { buffer } from 'node:stream/consumers'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { folderStorage, type FileStorage } from '../../../src/entry/files-server.ts'
 import { until } from '../../setup/until.ts'
-import { bucketOn, s3Servers, serveOn, stopMinio, storages } from './buckets.ts'
+import { bucketOn, s3Servers, serveOn, stopBuckets, storages } from './buckets.ts'
 import { areEqual, blobOf, code, sent, serve } from './file-server.ts'
 
-afterAll(stopMinio)
+afterAll(stopBuckets)
 
 function folder(): FileStorage {
   const root = mkdtempSync(join(tmpdir(), 'dynamesh-uploads-'))

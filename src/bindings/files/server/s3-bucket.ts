@@ -5,7 +5,9 @@
 import { AwsClient } from 'aws4fetch'
 import { StoreError } from '../../../core/errors.ts'
 import { mediaTypeOf, s3CodeOf, shortText } from '../answers.ts'
+import { missingError } from '../reference.ts'
 import { permitMs } from './file-storage.ts'
+import type { S3Credentials, S3Keys } from './s3-keys.ts'
 
 type Fields = Readonly<Record<string, string>>
 
@@ -35,19 +37,28 @@ const timeoutMs = { usual: 30_000, ofMove: 600_000 } as const
 const answerBytesMax = 4 * 2 ** 20
 /** Errors that say nothing of what the key may do. */
 const passingCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
+/** The key has ended, or was replaced before its end. */
+const staleKeyCodes =
+  /^(?:ExpiredToken|TokenRefreshRequired|Invalid(?:Token|AccessKeyId)|SignatureD)/
 const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 export class S3Bucket {
   readonly #url: string
-  readonly #client: AwsClient
+  readonly #region: string
+  readonly #keys: S3Keys
+  readonly #clients = new WeakMap<S3Credentials, AwsClient>()
   #place: Place | undefined
 
-  constructor(url: string, key: { accessKeyId: string; secretAccessKey: string; region: string }) {
+  constructor(url: string, region: string, keys: S3Keys) {
     this.#url = withoutPlus(url)
-    this.#client = new AwsClient({ ...key, service: 's3', retries: 2 })
+    this.#region = region
+    this.#keys = keys
   }
 
-  /** Yields the elements with this tag whose keys begin with `prefix`. `more` may have `after`. */
+  /**
+   * Yields the elements with this tag whose keys begin with `prefix`. `more` may have `after`,
+   * which only saves work: keys before it may come too.
+   */
   async *list(prefix: string, tag: string, more: Fields = {}): AsyncGenerator<string> {
     let token: string | undefined
     do {
@@ -65,8 +76,32 @@ export class S3Bucket {
     return (textOf(element, tag) ?? '').slice(this.#place?.folder.length)
   }
 
-  /** A listing tells the size, and unlike `HEAD` it has a form and names an error. */
-  async sizeOf(key: string): Promise<number | undefined> {
+  /** A device drops its only copy for this answer, so no page of a proxy may pass for the object. */
+  async has(key: string): Promise<boolean> {
+    return (await this.#sizeOf(key, false)) !== undefined
+  }
+
+  /** For a read, which checks the bytes later. It also believes a server that ignores ranges. */
+  sizeOf(key: string): Promise<number | undefined> {
+    return this.#sizeOf(key, true)
+  }
+
+  /**
+   * Asks for the first byte. That costs as much as `HEAD` and a tenth of a listing, and unlike `HEAD`
+   * its answers have a form. Any other answer is left to a listing, which also names an error.
+   */
+  async #sizeOf(key: string, takesWhole: boolean): Promise<number | undefined> {
+    const init = { headers: { range: 'bytes=0-0' }, signal: AbortSignal.timeout(timeoutMs.usual) }
+    const response = await this.#fetch(`${this.#url}/${key}`, init)
+    const { status, headers } = response
+    const code = s3CodeOf(await shortText(response).catch(unreachable))
+    if (status === 404 && code === 'NoSuchKey') return undefined
+    if (status === 416 && code === 'InvalidRange') return 0
+    const isBytes = mediaTypeOf(response) === 'application/octet-stream'
+    const [, ofRange] = /^bytes 0-0\/(\d+)$/.exec(headers.get('content-range') ?? '') ?? []
+    const ofWhole = status === 200 && takesWhole ? headers.get('content-length') : undefined
+    const told = status === 206 ? ofRange : ofWhole
+    if (isBytes && told) return Number(told)
     const [first] = elementsOf(await this.#page(key, { 'max-keys': '1' }), 'Contents')
     return first !== undefined && this.keyOf(first) === key
       ? Number(textOf(first, 'Size'))
@@ -96,14 +131,13 @@ export class S3Bucket {
     const answer = await this.send('DELETE', key)
     if (answer.status === 204) return
     // Some servers answer 200 or 404, as a proxy may too.
-    if (![200, 404].includes(answer.status) || (await this.sizeOf(key)) !== undefined)
-      throw unexpected(answer)
+    if (![200, 404].includes(answer.status) || (await this.has(key))) throw unexpected(answer)
   }
 
-  /** The answer to `PUT` has no form, so a listing confirms it. */
+  /** The answer to `PUT` has no form, so another request confirms it. */
   async putEmpty(key: string): Promise<void> {
     const answer = await this.send('PUT', key, { body: '' })
-    if (answer.status !== 200 || (await this.sizeOf(key)) === undefined) throw unexpected(answer)
+    if (answer.status !== 200 || !(await this.has(key))) throw unexpected(answer)
   }
 
   async copy(from: string, to: string): Promise<void> {
@@ -122,7 +156,10 @@ export class S3Bucket {
       const isRange = headers.get('content-range')?.startsWith(`bytes ${start}-`) ?? start === 0
       const isFile = mediaTypeOf(response) !== 'text/html' && body !== null
       if (ok && isRange && isFile && headers.get('content-length') === `${end - start}`) return body
-      throw unexpected({ method: 'GET', status, text: await shortText(response) })
+      const text = await shortText(response)
+      // It was deleted a moment ago, or while its download waited.
+      if (s3CodeOf(text) === 'NoSuchKey') throw missingError(false)
+      throw unexpected({ method: 'GET', status, text })
     } finally {
       clearTimeout(timer)
     }
@@ -150,7 +187,8 @@ export class S3Bucket {
       'X-Amz-Expires': `${permitMs / 1000}`
     })
     const aws = { signQuery: true, allHeaders: true }
-    return (await this.#client.sign(url, { method, headers, aws })).url
+    const client = this.#clientOf(await this.#keys.current())
+    return (await client.sign(url, { method, headers, aws })).url
   }
 
   async #knownPlace(): Promise<Place> {
@@ -162,12 +200,13 @@ export class S3Bucket {
   async #page(prefix: string, given: Fields): Promise<string> {
     let first: S3Answer | undefined
     for (const place of this.#place ? [this.#place] : placesOf(this.#url)) {
-      const { after, ...rest } = given
+      const { after = '', ...rest } = given
       const query = {
         ...rest,
         'list-type': '2',
         prefix: place.folder + prefix,
-        ...(after && { 'start-after': place.folder + after })
+        // SeaweedFS lists nothing if the start lies outside the prefix.
+        ...(after !== '' && after.startsWith(prefix) && { 'start-after': place.folder + after })
       }
       const answer = await this.#send('GET', `${place.root}/`, { query })
       first ??= answer
@@ -186,8 +225,25 @@ export class S3Bucket {
     return { method, status: response.status, text }
   }
 
-  #fetch(url: string, init: RequestInit): Promise<Response> {
-    return this.#client.fetch(url, { ...init, redirect: 'manual' }).catch(unreachable)
+  async #fetch(url: string, init: RequestInit, isRepeated = false): Promise<Response> {
+    const key = await this.#keys.current()
+    const response = await this.#clientOf(key)
+      .fetch(url, { ...init, redirect: 'manual' })
+      .catch(unreachable)
+    if (isRepeated || (response.status !== 400 && response.status !== 403)) return response
+    const text = await shortText(response).catch(unreachable)
+    const isStale = staleKeyCodes.test(s3CodeOf(text) ?? '')
+    if (isStale && (await this.#keys.replace(key))) return this.#fetch(url, init, true)
+    return new Response(text, response)
+  }
+
+  #clientOf(key: S3Credentials): AwsClient {
+    const { accessKeyId, secretAccessKey, sessionToken = '' } = key
+    const signing = { accessKeyId, secretAccessKey, sessionToken, region: this.#region }
+    const client =
+      this.#clients.get(key) ?? new AwsClient({ ...signing, service: 's3', retries: 2 })
+    this.#clients.set(key, client)
+    return client
   }
 }
 
@@ -231,14 +287,20 @@ function refusesUploads(answer: S3Answer): boolean {
 
 export function unexpected({ method, status, text }: S3Answer): StoreError {
   const s3Code = s3CodeOf(text)
-  const advice =
-    s3Code === undefined
-      ? 'That is no answer of S3. Check bucketUrl, and any proxy before it.'
-      : s3Code === 'RequestTimeTooSkewed'
-        ? "Set this server's clock."
-        : 'Check bucketUrl, region and the key.'
+  const advice = adviceFor(s3Code, text)
   const message = `S3 answered ${method} with ${status}${s3Code ? ` ${s3Code}` : ''}. ${advice}`
   return new StoreError('ERR_IO', message, { details: { status, s3Code } })
+}
+
+function adviceFor(s3Code: string | undefined, text: string): string {
+  if (s3Code === undefined)
+    return 'That is no answer of S3. Check bucketUrl, and any proxy before it.'
+  if (s3Code === 'RequestTimeTooSkewed') return "Set this server's clock."
+  if (s3Code === 'ExpiredToken')
+    return 'Give s3Storage a function credentials, which renews the key.'
+  if (s3Code !== 'NotImplemented') return 'Check bucketUrl, region and the key.'
+  const [, header] = /<Header>([\w-]{1,64})</.exec(text) ?? []
+  return `This server lacks ${header ? `the header ${header}` : 'that call'}. Use one that has it.`
 }
 
 export function elementsOf(xml: string, tag: string): string[] {

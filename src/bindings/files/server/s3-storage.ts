@@ -1,6 +1,6 @@
 /** Files in a bucket of S3. Devices send and fetch the bytes themselves, by signed URLs. */
 import { OptionReader } from '../../../support/option-reader.ts'
-import { groupOf, isPath, userOf } from '../reference.ts'
+import { groupOf, isPath } from '../reference.ts'
 import {
   arrivalsFolder,
   isSelected,
@@ -10,6 +10,7 @@ import {
   type StoredFile
 } from './file-storage.ts'
 import { S3Bucket, textOf, timeOf } from './s3-bucket.ts'
+import { fitsHeader, S3Keys, type S3Credentials } from './s3-keys.ts'
 import { s3Parts } from './s3-parts.ts'
 import { asMade } from './wrapped-storage.ts'
 
@@ -25,44 +26,69 @@ export interface S3Options {
   readonly region?: string | undefined
 }
 
+/** The options of `s3Storage` for a key that changes, such as that of an IAM role. */
+export interface S3RoleOptions extends Pick<S3Options, 'bucketUrl' | 'region'> {
+  /**
+   * Gives the current key, as a credential provider of AWS's SDK does. It is called again before the
+   * key's `expiration`, each minute without one, and when S3 refuses the key.
+   */
+  readonly credentials: () => S3Credentials | PromiseLike<S3Credentials>
+}
+
+const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
+
 /**
- * Keeps files in a bucket of S3, or of a server like it.
+ * Keeps files in a bucket of S3, or of a server like it. A fixed key may have a `sessionToken`, but
+ * such a key ends, so a server that stays up needs `credentials`.
  *
  * @example const storage = s3Storage({ bucketUrl: 'https://s3.example/files', accessKeyId: 'app', secretAccessKey: secret })
  */
-export function s3Storage(options: S3Options): FileStorage {
-  const names = ['bucketUrl', 'accessKeyId', 'secretAccessKey', 'region']
+export function s3Storage(
+  options: (S3Options & Pick<S3Credentials, 'sessionToken'>) | S3RoleOptions
+): FileStorage
+/**
+ * The compiler takes the last signature for `Parameters<typeof s3Storage>`.
+ *
+ * @hidden
+ */
+export function s3Storage(options: S3Options): FileStorage
+/** @hidden */
+export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
+  const names = ['bucketUrl', ...keyNames, 'credentials', 'region']
   const reader = new OptionReader('s3Storage options', options, names)
-  const needed = (name: string): string => reader.text(name, '', 4096, reader.get(name) ?? '')
-  const url = needed('bucketUrl').replace(/\/$/, '')
+  const url = needed(reader, 'bucketUrl').replace(/\/$/, '')
   if (!URL.canParse(url)) reader.problem('ERR_OPTIONS', 'bucketUrl must be a whole URL')
-  const bucket = new S3Bucket(url, {
-    accessKeyId: needed('accessKeyId'),
-    secretAccessKey: needed('secretAccessKey'),
-    region: reader.text('region', 'us-east-1', 64)
-  })
+  const keys = new S3Keys(credentialsOf(reader))
+  const bucket = new S3Bucket(url, reader.text('region', 'us-east-1', 64), keys)
   reader.finish()
 
   async function* filesBelow(prefix: string, after = ''): AsyncGenerator<StoredFile> {
     for await (const object of bucket.list(prefix, 'Contents', { after })) {
       const [path, bytes] = [bucket.keyOf(object), Number(textOf(object, 'Size'))]
-      if (isPath(path) && path > after)
-        yield { path, bytes, storedAt: timeOf(object, 'LastModified') }
+      if (isPath(path)) yield { path, bytes, storedAt: timeOf(object, 'LastModified') }
     }
   }
-  /** A path begins with its user, so the files of a group take a listing for each user. */
+  /**
+   * A path begins with its user, so the files of a group take a listing for each user. SeaweedFS
+   * sorts folders by their names, with `ann/` before `ann-marie/`, and S3 the other way round. So only
+   * the order within one folder is left to the server.
+   */
   async function* list(selection: Selection): AsyncGenerator<StoredFile> {
     const { group, hasSubgroups, after } = selection
-    const users = bucket.list('', 'CommonPrefixes', { delimiter: '/', after: userOf(after) })
-    for await (const user of users) {
-      const folder = bucket.keyOf(user, 'Prefix')
-      if (folder.startsWith('.')) continue
-      for await (const file of filesBelow(`${folder}${group}${hasSubgroups ? '' : '/'}`, after))
-        if (isSelected(selection, groupOf(file.path))) yield file
+    const users: string[] = []
+    for await (const user of bucket.list('', 'CommonPrefixes', { delimiter: '/' }))
+      users.push(bucket.keyOf(user, 'Prefix'))
+    for (const folder of users.sort()) {
+      if (folder.startsWith('.') || folder < after.slice(0, folder.length)) continue
+      const files = hasSubgroups
+        ? await sorted(filesBelow(`${folder}${group}`))
+        : filesBelow(`${folder}${group}/`, after)
+      for await (const file of files)
+        if (file.path > after && isSelected(selection, groupOf(file.path))) yield file
     }
   }
   return asMade({
-    has: async path => (await bucket.sizeOf(path)) !== undefined,
+    has: path => bucket.has(path),
     sizes: async user => {
       const sizes = new Map<string, number>()
       for await (const { path, bytes } of filesBelow(`${user}/`)) sizes.set(path, bytes)
@@ -94,11 +120,41 @@ export function s3Storage(options: S3Options): FileStorage {
         await bucket.delete(path)
         await bucket.delete(`${arrivalsFolder}/${path}`)
       },
-      isDeleted: async path => (await bucket.sizeOf(`${marksFolder}/${path}`)) !== undefined,
+      isDeleted: path => bucket.has(`${marksFolder}/${path}`),
       arrivals: {
-        has: async path => (await bucket.sizeOf(`${arrivalsFolder}/${path}`)) !== undefined,
+        has: path => bucket.has(`${arrivalsFolder}/${path}`),
         add: path => bucket.putEmpty(`${arrivalsFolder}/${path}`)
       }
     }
   })
+}
+
+const needed = (reader: OptionReader, name: string): string =>
+  reader.text(name, '', 4096, reader.get(name) ?? '')
+
+function credentialsOf(reader: OptionReader): () => unknown {
+  const given = reader.get('credentials')
+  if (given === undefined) {
+    const [accessKeyId, secretAccessKey] = [
+      needed(reader, 'accessKeyId'),
+      needed(reader, 'secretAccessKey')
+    ]
+    const sessionToken = reader.get('sessionToken')
+    if (sessionToken && !fitsHeader(sessionToken))
+      reader.problem('ERR_OPTIONS', 'sessionToken must be one line of at most 8192 characters')
+    return () => ({ accessKeyId, secretAccessKey, sessionToken })
+  }
+  if (typeof given !== 'function' || keyNames.some(name => reader.get(name) !== undefined))
+    reader.problem(
+      'ERR_OPTIONS',
+      `credentials must be a function, in place of ${keyNames.join(', ')}`
+    )
+  return () => (given as () => unknown)()
+}
+
+/** The files of one user, whom `userBytesMax` bounds. */
+async function sorted(files: AsyncIterable<StoredFile>): Promise<StoredFile[]> {
+  const all: StoredFile[] = []
+  for await (const file of files) all.push(file)
+  return all.sort((a, b) => (a.path < b.path ? -1 : 1))
 }

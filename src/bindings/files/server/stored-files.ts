@@ -76,9 +76,19 @@ export class StoredFiles {
     throw new StoreError('ERR_USAGE', 'This needs a storage from folderStorage or s3Storage.')
   }
 
+  /** For a device that looks at a file. It drops nothing for the answer, so the size is enough. */
   async stateOf(path: string): Promise<FileState> {
-    // In this order, a file that is being deleted is never taken for one that is missing.
-    const isStored = await this.storage.has(path)
+    const { storage } = this
+    if (storage.extended === undefined || wraps(storage, 'has')) return this.#sureStateOf(path)
+    return this.#unlessDeleted(path, (await storage.extended.sizeOf(path)) !== undefined)
+  }
+
+  async #sureStateOf(path: string): Promise<FileState> {
+    return this.#unlessDeleted(path, await this.storage.has(path))
+  }
+
+  /** The mark is read last, so a file that is being deleted is never taken for a missing one. */
+  async #unlessDeleted(path: string, isStored: boolean): Promise<FileState> {
     if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
     // An upload was under way during the delete, or a backup has brought the bytes back.
     if (isStored) await this.#remove(path)
@@ -92,7 +102,7 @@ export class StoredFiles {
    */
   async stateOfUpload(path: string): Promise<FileState> {
     const { arrivals } = this.storage.extended ?? {}
-    const [state, hasArrived] = await Promise.all([this.stateOf(path), arrivals?.has(path)])
+    const [state, hasArrived] = await Promise.all([this.#sureStateOf(path), arrivals?.has(path)])
     // A full disk takes no mark, and the file is stored all the same. The next question tries again.
     if (state.isStored && !state.isDeleted && !hasArrived) await arrivals?.add(path).catch(() => {})
     return hasArrived === true ? { ...state, isStored: true } : state

@@ -15,11 +15,11 @@ const uploadOf = ({ upload }: Pick<FileStorage, 'upload'>): object =>
 
 /** Notes the calls of a storage that has just been made. */
 export function asMade(storage: FileStorage): FileStorage {
-  plainCalls.add(storage.read).add(storage.deleteGroup).add(uploadOf(storage))
+  plainCalls.add(storage.has).add(storage.read).add(storage.deleteGroup).add(uploadOf(storage))
   return storage
 }
 
-export const wraps = (storage: FileStorage, call: 'read' | 'deleteGroup'): boolean =>
+export const wraps = (storage: FileStorage, call: 'has' | 'read' | 'deleteGroup'): boolean =>
   !plainCalls.has(storage[call])
 
 export const wrapsUpload = (storage: Pick<FileStorage, 'upload'>): boolean =>
