@@ -51,7 +51,18 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
     : itemKey(path.subarray(0, length), path.subarray(length + 1))
 }
 
-/** The same for a key that is given by {@link toMapKey}. */
+/**
+ * The id of the entry that a write of this key changes. For an item of a log, that is the id of its
+ * document. It is `undefined` for a key of one part, and in a log whose path was cut.
+ */
+export function entryOfWrite(key: Uint8Array): Uint8Array | undefined {
+  const [list, item] = partsOf(key) ?? []
+  if (list === undefined || !toMapKey(list).includes(mark)) return item
+  const document = documentOf(key)
+  return document && partsOf(document)?.[1]
+}
+
+/** The same as {@link documentOf} for a key that is given by {@link toMapKey}. */
 export function documentNamed(name: string): string | undefined {
   const document = name.includes(mark)
     ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))

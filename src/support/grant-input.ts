@@ -3,11 +3,13 @@
  * Both functions throw `ERR_OPTIONS`.
  */
 import { keyBytesMax } from '../core/limits.ts'
-import type { Grant } from '../core/members/grants.ts'
+import { isForRooms, type Grant } from '../core/members/grants.ts'
 import { limitNames, type Limits } from '../core/members/ticket.ts'
 import { itemKey } from '../core/ring/two-part-key.ts'
 import { utf8 } from './text.ts'
 import { OptionReader } from './option-reader.ts'
+import { endingOf } from './own-id.ts'
+import { userBytesMax } from './user-name.ts'
 
 const limitMax = 2 ** 32
 
@@ -26,7 +28,8 @@ export function grantOf(given: unknown): Grant {
     'read',
     'write',
     'itemsMax',
-    'exact'
+    'exact',
+    'author'
   ])
   const parts: readonly unknown[] = [reader.get('prefix')].flat()
   // An id that is empty by mistake must not grant the keys of all users.
@@ -54,6 +57,21 @@ export function grantOf(given: unknown): Grant {
   const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
   if (itemsMax !== undefined && !grant.write)
     reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
+  // A user that is undefined by mistake must not grant the entries of all users.
+  const hasAuthor = Object.hasOwn(Object(given) as object, 'author')
+  const ending = hasAuthor ? endingIn(reader, grant, exact) : undefined
   reader.finish()
-  return { ...grant, ...(itemsMax !== undefined && { itemsMax }), ...(exact && { exact }) }
+  return {
+    ...grant,
+    ...(itemsMax !== undefined && { itemsMax }),
+    ...(exact && { exact }),
+    ...(ending && { ending })
+  }
+}
+
+function endingIn(reader: OptionReader, grant: Grant, isExact: boolean): Uint8Array | undefined {
+  const author = reader.text('author', '', userBytesMax, reader.get('author') ?? '')
+  if (!grant.write || isExact || isForRooms(grant))
+    reader.problem('ERR_OPTIONS', 'author needs write: true, and a prefix that covers lists')
+  return author === '' ? undefined : utf8(endingOf(author))
 }

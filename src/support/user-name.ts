@@ -4,7 +4,7 @@ import { StoreError } from '../core/errors.ts'
 import { textOf, utf8, utf8Bytes } from './text.ts'
 
 /** OpenID Connect allows a subject of 255 bytes, which names a user only beside its issuer. */
-const userBytesMax = 512
+export const userBytesMax = 512
 /** Escaping can triple a name, so a longer one would not fit a key. */
 const escapedBytesMax = 200
 

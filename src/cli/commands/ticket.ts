@@ -31,6 +31,11 @@ export const ticketCommand: Command = {
       help: 'Keys that a client may write; may be repeated.'
     },
     exact: { kind: 'switch', help: 'Each PREFIX covers only the key of that name.' },
+    author: {
+      kind: 'text',
+      value: 'USER',
+      help: 'The client may write only the own entries of this user.'
+    },
     'items-max': {
       kind: 'integer',
       value: 'COUNT',
@@ -78,11 +83,14 @@ export const ticketCommand: Command = {
     if (cluster === undefined || held === undefined)
       throw usageError('ticket needs --cluster NAME and --key-file FILE.')
     const [read, write] = [invocation.list('read'), invocation.list('write')]
+    const author = invocation.text('author')
+    if (author !== undefined && write.length === 0) throw usageError('--author needs --write.')
     const grants = [...new Set([...read, ...write])].map(prefix => ({
       prefix,
       exact: invocation.switch('exact'),
       read: read.includes(prefix),
       write: write.includes(prefix),
+      ...(author !== undefined && write.includes(prefix) && { author }),
       itemsMax: write.includes(prefix) ? invocation.number('items-max') : undefined
     }))
     const limits = {

@@ -5,11 +5,12 @@
  * is `list/item`. A prefix ends only at a separator, `/` or `:`, so `user:4` covers `user:4/cart`
  * and `['user:4', 'cart']`, and nothing of `user:42`.
  *
- * Two kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
- * `:presence:hall`, covers no key and no list.
+ * Three kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
+ * `:presence:hall`, covers no key and no list. A grant for own entries lets its holder write only
+ * the items that end in her name, so the key proves the author, and no value has to be read.
  */
 import { concatBytes, equalBytes, toMapKey } from '../bytes/bytes.ts'
-import { isLogEnding } from '../document-log.ts'
+import { entryOfWrite, isLogEnding } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
@@ -24,6 +25,8 @@ export interface Grant {
    * Then `prefix` is a whole key and no path, because `a/b` and `['a', 'b']` have the same path.
    */
   readonly exact?: true
+  /** Then `write` counts only for the items that end in these bytes, such as `~ada`. */
+  readonly ending?: Uint8Array
 }
 
 export type Right = 'read' | 'write'
@@ -34,12 +37,29 @@ const [SLASH, COLON] = [0x2f, 0x3a]
 const allRooms = roomKey(new Uint8Array()).subarray(0, -1)
 
 export function grantsKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  return grantsOverKey(grants, key).some(grant => grant[right])
+  return grantsOverKey(grants, key).some(
+    grant =>
+      grant[right] && (right === 'read' || grant.ending === undefined || isOwn(key, grant.ending))
+  )
+}
+
+/**
+ * True if all or only own entries may be written there. That is enough for what is the holder's own
+ * by nature: her state in a room, and her files.
+ */
+export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean {
+  return grantsOverKey(grants, key).some(({ write }) => write)
+}
+
+function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
+  const id = entryOfWrite(key)
+  return id !== undefined && equalBytes(id.subarray(-ending.length), ending)
 }
 
 /** A room is opened by a grant for rooms, or by a grant that covers a key of the room's name. */
 export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
-  return grantsKey(grants, right, room) || grantsRoomKey(grants, right, roomKey(room))
+  const isCovered = right === 'read' ? grantsKey(grants, right, room) : grantsAdding(grants, room)
+  return isCovered || grantsRoomKey(grants, right, roomKey(room))
 }
 
 /**

@@ -11,6 +11,7 @@
  * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of
  * them.
  */
+import { equalBytes } from '../bytes/bytes.ts'
 import { Reader, Writer } from '../bytes/codec.ts'
 import { StoreError } from '../errors.ts'
 import type { PeerId } from '../identifiers.ts'
@@ -189,7 +190,8 @@ function writeLimits(out: Writer, { limits }: TicketTerms): void {
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
   out.uint(1, roles.indexOf(role) + 1)
-  for (const { prefix, read, write, itemsMax = 0, exact = false } of grants)
+  let lastEnding: Uint8Array = new Uint8Array()
+  for (const { prefix, read, write, itemsMax = 0, exact = false, ending } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
       nested.bool(2, write)
@@ -197,6 +199,10 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
       nested.uint(4, itemsMax)
       // Earlier releases refuse a ticket with this field, so none takes the key for a prefix.
       nested.bool(5, exact)
+      if (ending === undefined) return
+      // They refuse this one too. It is empty for a repetition, so a long name takes its room once.
+      nested.bytes(6, equalBytes(ending, lastEnding) ? new Uint8Array() : ending, true)
+      lastEnding = ending
     })
   out.uint(3, expiresMs)
   out.uint(4, issuedMs)
@@ -212,6 +218,7 @@ export function readTicket(bytes: Uint8Array): {
   let issuedMs = 0
   const limits: Partial<Record<keyof Limits, number>> = {}
   const grants: Grant[] = []
+  let lastEnding: Uint8Array | undefined
   const signatures: Uint8Array[] = []
   for (
     let field = reader.field([GRANTS, SIGNATURES]);
@@ -220,9 +227,11 @@ export function readTicket(bytes: Uint8Array): {
   ) {
     const limit = limitNames[field - FIRST_LIMIT]
     if (field === 1) role = reader.uint(roles.length)
-    else if (field === GRANTS)
-      append(grants, readGrant(reader.message(keyBytesMax + 16)), grantsMax)
-    else if (field === 3) expiresMs = reader.uint()
+    else if (field === GRANTS) {
+      const grant = readGrant(reader.message(2 * keyBytesMax + 24), lastEnding)
+      lastEnding = grant.ending ?? lastEnding
+      append(grants, grant, grantsMax)
+    } else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
     else if (field === SIGNATURES)
       append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
@@ -245,8 +254,9 @@ export function readTicket(bytes: Uint8Array): {
   }
 }
 
-function readGrant(reader: Reader): Grant {
+function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
   let prefix: Uint8Array | undefined
+  let ending: Uint8Array | undefined
   let [read, write, itemsMax, exact] = [false, false, 0, false]
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
@@ -254,10 +264,25 @@ function readGrant(reader: Reader): Grant {
     else if (field === 3) read = reader.bool()
     else if (field === 4) itemsMax = reader.uint()
     else if (field === 5) exact = reader.bool()
+    else if (field === 6) ending = readEnding(reader, lastEnding)
     else reader.unknown(field)
   }
   if (prefix === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant has no prefix.')
-  return { prefix, read, write, ...(itemsMax > 0 && { itemsMax }), ...(exact && { exact }) }
+  return {
+    prefix,
+    read,
+    write,
+    ...(itemsMax > 0 && { itemsMax }),
+    ...(exact && { exact }),
+    ...(ending && { ending })
+  }
+}
+
+function readEnding(reader: Reader, lastEnding: Uint8Array | undefined): Uint8Array {
+  const bytes = reader.bytes(keyBytesMax)
+  const ending = bytes.length > 0 ? bytes.slice() : lastEnding
+  if (ending === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant names no author.')
+  return ending
 }
 
 function append<Item>(items: Item[], item: Item, most: number): void {

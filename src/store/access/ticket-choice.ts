@@ -2,7 +2,7 @@
  * Which tab's ticket a shared peer takes by itself. A ticket names no user, so only its grants can
  * tell a tab without a login, or the tab of another user, from one more tab of the same user.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isForRooms, keepsReading, type Grant, type Right } from '../../core/members/grants.ts'
 import type { TicketTerms } from '../../core/members/ticket.ts'
 
@@ -23,8 +23,21 @@ export function rightsLost(
     const kept = asReading(after, right)
     // `keepsReading` is about keys, and passes over grants for rooms.
     const rooms = new Set(kept.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
-    const isKept = (grant: Grant): boolean =>
-      isForRooms(grant) ? rooms.has(toMapKey(grant.prefix)) : keepsReading([grant], kept)
+    const keeping = (ending: Uint8Array | undefined): readonly Grant[] =>
+      kept.filter(
+        grant =>
+          right === 'read' ||
+          grant.ending === undefined ||
+          (ending !== undefined && equalBytes(grant.ending, ending))
+      )
+    // The right to write own entries keeps only that right, and only for the same author.
+    const byEnding = new Map<string, readonly Grant[]>()
+    const isKept = (grant: Grant): boolean => {
+      if (isForRooms(grant)) return rooms.has(toMapKey(grant.prefix))
+      const name = grant.ending === undefined ? '' : toMapKey(grant.ending)
+      byEnding.set(name, byEnding.get(name) ?? keeping(grant.ending))
+      return keepsReading([grant], byEnding.get(name) ?? [])
+    }
     return asReading(before, right).filter(grant => !isKept(grant)).length
   }
   return lost('read') + lost('write')

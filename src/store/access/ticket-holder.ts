@@ -10,6 +10,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
+  grantsAdding,
   grantsKey,
   grantsList,
   keepsReading,
@@ -17,7 +18,7 @@ import {
   type Right
 } from '../../core/members/grants.ts'
 import { checkTicket, type TicketTerms } from '../../core/members/ticket.ts'
-import { listOfPrefix } from '../../core/ring/two-part-key.ts'
+import { itemKey, listOfPrefix } from '../../core/ring/two-part-key.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { metaKey } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
@@ -211,6 +212,12 @@ export class TicketHolder {
   /** Refuses what the owners would refuse, also offline. */
   mustGrant(right: Right | 'list', key: Uint8Array): void {
     if (this.grants(right, key)) return
+    if (right === 'write' && this.#grantsOnlyOwn(key))
+      throw new StoreError(
+        'ERR_FORBIDDEN',
+        `This user may write only own entries there, and ${namedKey(key)} is not one. Make the ` +
+          'id of a new entry with ownId(user).'
+      )
     const what =
       right === 'list' ? `read ${namedList(listOfPrefix(key))}` : `${right} ${namedKey(key)}`
     throw new StoreError(
@@ -218,6 +225,19 @@ export class TicketHolder {
       `The ticket of this peer has no grant to ${what}. ` +
         'If the grants have changed, call renewTicket().'
     )
+  }
+
+  /** Refuses a clear that would delete the holder's own entries, and then fail at another's. */
+  mustGrantClearing(list: Uint8Array): void {
+    if (!this.#grantsOnlyOwn(itemKey(list, Uint8Array.of(0)))) return
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'This user may delete only own entries there. Delete them by their ids.'
+    )
+  }
+
+  #grantsOnlyOwn(key: Uint8Array): boolean {
+    return !this.grants('write', key) && grantsAdding(this.held?.terms.grants ?? [], key)
   }
 
   /**

@@ -31,6 +31,13 @@ export interface TicketGrant {
   /** Put. An update, a delete and a collection of a data type also need `read`. @default false */
   readonly write?: boolean | undefined
   /**
+   * Limits `write` to the *own entries* of this user, whose ids come from `ownId(user)`, with their
+   * shared text. The holder may also be seen in rooms, add files, and delete her own files. `read`
+   * still covers all entries. Servers of 0.4.0 refuse a ticket with this field.
+   * @default none: all entries may be written
+   */
+  readonly author?: string
+  /**
    * Items that each list under the prefix may have. A write that adds one more fails with
    * `ERR_LIST_FULL`.
    * @default only the servers' `keysMax`

@@ -21,27 +21,36 @@ export function joinRefusalOf(
   refusal: Refusal,
   ownTicket: Uint8Array | undefined
 ): JoinRefusal | undefined {
-  if (isForExactGrant(refusal, ownTicket))
+  const newer = newerGrantOf(refusal, ownTicket)
+  if (newer !== undefined)
     return {
       peer,
       code: 'ERR_WIRE_UNSUPPORTED',
-      message:
-        `The peer ${peer ?? 'at an address to join by'} is of dynamesh 0.2.0, which cannot read ` +
-        "the exact grant in this peer's ticket. actionGrants makes such a grant too. " +
-        'Upgrade that peer, or issue a ticket without exact grants until then.'
+      message: `The peer ${peer ?? 'at an address to join by'} ${newer}`
     }
   return passing.has(refusal.code)
     ? undefined
     : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
 }
 
-/** 0.2.0 names only the field of the ticket that it does not know. */
-function isForExactGrant({ by, message }: Refusal, ownTicket: Uint8Array | undefined): boolean {
-  return (
-    by === 'other' &&
-    message.includes('field 5 is unknown') &&
-    termsOf(ownTicket)?.grants.some(({ exact }) => exact) === true
-  )
+/** An earlier release names only the field of the ticket that it does not know. */
+function newerGrantOf(
+  { by, message }: Refusal,
+  ownTicket: Uint8Array | undefined
+): string | undefined {
+  const grants = by === 'other' ? (termsOf(ownTicket)?.grants ?? []) : []
+  if (message.includes('field 6 is unknown') && grants.some(({ ending }) => ending))
+    return (
+      "is of dynamesh 0.4.0 or earlier, which cannot read the grant with an author in this peer's " +
+      "ticket. A role with 'own' makes such a grant too. Upgrade that peer."
+    )
+  if (message.includes('field 5 is unknown') && grants.some(({ exact }) => exact))
+    return (
+      "is of dynamesh 0.2.0, which cannot read the exact grant in this peer's ticket. " +
+      'actionGrants makes such a grant too. ' +
+      'Upgrade that peer, or issue a ticket without exact grants until then.'
+    )
+  return undefined
 }
 
 function wordsOf(

@@ -36,7 +36,8 @@ export async function clearLists(
   let [deleted, isKept] = [0, false]
   let list = lists[0] as Uint8Array
   try {
-    // A list that cannot be read stops the call before anything is deleted.
+    // A list that cannot be cleared or read stops the call before anything is deleted.
+    for (list of lists) peer.run.tickets?.mustGrantClearing(list)
     if (lists.length > 1) for (list of lists) await read(list, undefined, 1)
     for (list of lists) {
       let next: Uint8Array | undefined

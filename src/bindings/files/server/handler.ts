@@ -4,7 +4,7 @@
  */
 import { RecentMap } from '../../../core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
-import { grantsKey } from '../../../core/members/grants.ts'
+import { grantsAdding, grantsKey } from '../../../core/members/grants.ts'
 import { utf8 } from '../../../support/text.ts'
 import { failureOf, Refusal } from '../../http/failures.ts'
 import { loggedIn, mustGrantKey, type Login } from '../../http/login.ts'
@@ -139,7 +139,8 @@ export function filesHandler<Extra = void>(
     const group = utf8(target.group)
     if (method === 'POST' && query.has('state')) return Response.json(await stateOf(target, caller))
     const isDownload = method === 'GET' || (isRead && !query.has('upload'))
-    mustGrantKey(caller, group, isDownload ? 'read' : 'write')
+    if (isDownload || !grantsAdding(caller.grants, group))
+      mustGrantKey(caller, group, isDownload ? 'read' : 'write')
     if (isDownload) return downloads.forDevice(request, path, caller.user)
     if (!isNamedBy(caller, userOf(path)))
       throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
@@ -149,10 +150,7 @@ export function filesHandler<Extra = void>(
   /** A device names its user, and drops its copy if that very user may not have the file. */
   async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
     const key = utf8(group)
-    const [mayWrite, isOwn] = [
-      grantsKey(caller.grants, 'write', key),
-      isNamedBy(caller, userOf(path))
-    ]
+    const [mayWrite, isOwn] = [grantsAdding(caller.grants, key), isNamedBy(caller, userOf(path))]
     const mayHave =
       grantsKey(caller.grants, 'read', key) || (mayWrite && isOwn) || settings.isPublic(group)
     if (!mayHave && isNamedBy(caller, query.get('user'))) {
@@ -186,7 +184,10 @@ export function filesHandler<Extra = void>(
 
   async function remove({ path, group }: Target, caller: Login): Promise<Response> {
     const [{ mayDelete }, isOwn] = [settings, isNamedBy(caller, userOf(path))]
-    const isGranted = grantsKey(caller.grants, 'write', utf8(group))
+    // A grant for own entries reaches only the user's own files.
+    const key = utf8(group)
+    const mayAdd = grantsAdding(caller.grants, key)
+    const isGranted = isOwn ? mayAdd : grantsKey(caller.grants, 'write', key)
     if (isGranted && (mayDelete === 'writers' || (mayDelete === 'owner' && isOwn))) {
       countDelete(caller.user)
       await files.delete({ path })
@@ -195,8 +196,8 @@ export function filesHandler<Extra = void>(
     // A user may always take back a file that was never stored, such as one that was refused.
     if (isOwn && !(await storage.has(path)))
       return Response.json({ isStored: false, isDeleted: true })
-    mustGrantKey(caller, utf8(group), 'write')
-    const who = mayDelete === 'owner' ? 'the user who added a file' : 'the server'
+    if (!mayAdd) mustGrantKey(caller, key, 'write')
+    const who = mayDelete === 'nobody' ? 'the server' : 'the user who added a file'
     throw new StoreError('ERR_FORBIDDEN', `Only ${who} may delete it. See mayDelete.`)
   }
 
