@@ -25,6 +25,8 @@ const entries = [
   'yjs',
   'session/react',
   'session',
+  'teams/react',
+  'teams',
   'files/react',
   'files',
   'rendered',

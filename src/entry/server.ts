@@ -5,17 +5,21 @@
  * @packageDocumentation
  */
 export * from './nodejs.ts'
+import type { AnyServerOptions } from '../bindings/server/rules.ts'
 import { startServerOn } from '../bindings/server/start-server.ts'
 import type { AppServer, ServerOptions } from '../bindings/server/types.ts'
+import type { TeamRules } from '../bindings/teams/rules.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
+import { namesUnder } from '../store/operations/stored-names.ts'
 
 export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
+export type { TeamServer } from '../bindings/teams/types.ts'
 
 /**
- * Starts the whole back end of an app: the store in a folder, its key, sessions, files, actions and
- * a health check. A further call for the same folder gives the same server, with the new `login`,
- * `actions`, `files` and `session`.
+ * Starts the whole back end of an app: the store in a folder, its key, sessions, teams, files,
+ * actions and a health check. A further call for the same folder gives the same server, with the new `login`,
+ * `teams`, `actions`, `files` and `session`.
  *
  * @throws StoreError `ERR_OPTIONS` for bad options; `ERR_CONFIG` for a folder whose store or key is
  * missing, or that has another key; `ERR_STORE_LOCKED` while another process keeps the folder;
@@ -23,9 +27,10 @@ export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
  *
  * @example const started = await startServer({ cluster: 'shop', data: 'data', login: () => ({ user: 'ada', grants: [] }) })
  */
-export function startServer<Extra = void>(
-  options: ServerOptions<Extra>
-): Promise<AppServer<Extra>> {
-  const host = { authorityOf, issueTicket, openStore: openAppStore }
-  return startServerOn(host, options as ServerOptions<unknown>)
+export function startServer<Extra = void, const Rules extends TeamRules | undefined = undefined>(
+  options: ServerOptions<Extra, Rules>
+): Promise<AppServer<Extra, Rules>> {
+  const host = { authorityOf, issueTicket, namesUnder, openStore: openAppStore }
+  const starting = startServerOn(host, options as unknown as AnyServerOptions)
+  return starting as Promise<AppServer<Extra, Rules>>
 }

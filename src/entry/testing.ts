@@ -3,8 +3,27 @@
  *
  * @packageDocumentation
  */
+import type { ActionDefinitions } from '../bindings/actions/definition.ts'
+import type { TeamRules } from '../bindings/teams/rules.ts'
+import { testAppOn, type TestApp, type TestAppOptions } from '../bindings/teams/test-app.ts'
+import { testCluster } from '../platforms/testing/test-cluster.ts'
+import { namesUnder } from '../store/operations/stored-names.ts'
+
+export type { TestApp, TestAppOptions, TestUser } from '../bindings/teams/test-app.ts'
 export {
   testCluster,
   type TestCluster,
   type TestDeviceOptions
 } from '../platforms/testing/test-cluster.ts'
+
+/**
+ * Starts the teams and the actions of an app on a test cluster. It has no files.
+ *
+ * @example const started = await testApp({ teams: rules })
+ */
+export function testApp<
+  const Rules extends TeamRules,
+  Definitions extends ActionDefinitions = ActionDefinitions
+>(options: TestAppOptions<Rules, Definitions>): Promise<TestApp<Rules, Definitions>> {
+  return testAppOn({ namesUnder, testCluster }, options)
+}

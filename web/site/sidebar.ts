@@ -34,6 +34,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
   ],
   Users: [
     ['The server of an app', 'docs/guides/server.md'],
+    ['Teams, roles and authors', 'docs/guides/teams.md'],
     ['Logins and sessions', 'docs/guides/sessions.md'],
     ['A login with passwords', 'docs/guides/passwords.md'],
     ['Users and tickets', 'docs/guides/users-and-tickets.md'],
@@ -69,6 +70,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['dynamesh/server', 'docs/reference/calls/server.md'],
     ['dynamesh/react', 'docs/reference/calls/react.md'],
     ['dynamesh/session', 'docs/reference/calls/session.md'],
+    ['dynamesh/teams', 'docs/reference/calls/teams.md'],
     ['dynamesh/rendered', 'docs/reference/calls/rendered.md'],
     ['dynamesh/actions', 'docs/reference/calls/actions.md'],
     ['dynamesh/files', 'docs/reference/calls/files.md'],

@@ -21,7 +21,7 @@ export interface HttpLogin {
   readonly limits?: TicketLimits | undefined
 }
 
-type Nobody = undefined | null | false | '' | 0 | 0n
+export type Nobody = undefined | null | false | '' | 0 | 0n
 
 /** The options of `httpHandler`. */
 export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unknown>>> {

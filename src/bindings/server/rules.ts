@@ -2,32 +2,57 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { serveActions } from '../actions/calls.ts'
 import type { ActionServer } from '../actions/types.ts'
+import { segmentOf } from '../files/reference.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
 import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
+import type { HttpLogin } from '../http/options.ts'
 import { sessionHandlerOn, type SessionHandler, type Signer } from '../session/handler.ts'
 import { filesPath, sessionPath } from '../session/mesh-paths.ts'
+import type { NamesUnder } from '../teams/erasing.ts'
+import { listOf } from '../teams/ids.ts'
+import type { TeamRules } from '../teams/rules.ts'
+import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { ServerOptions } from './types.ts'
+
+export type AnyServerOptions = ServerOptions<unknown, TeamRules | undefined>
+
+/** What the rules need of their platform. */
+export interface RulesHost extends Signer {
+  readonly namesUnder: NamesUnder
+}
 
 export interface Rules {
   readonly sessions: SessionHandler<unknown>
   readonly files: FilesHandler<unknown>
+  readonly teams: InnerTeamServer | undefined
   readonly actions: ActionServer | undefined
   readonly origins: readonly string[]
   readonly paths: { readonly sessions: string; readonly files: string }
 }
 
 export function startRules(
-  signer: Signer,
+  host: RulesHost,
   { peer, key, uploads }: { readonly peer: Peer; readonly key: string; readonly uploads: string },
-  options: ServerOptions<unknown>
+  options: AnyServerOptions
 ): Rules {
-  const { login, origins, onError } = options
+  const { origins, onError } = options
   const paths = {
     sessions: options.session?.path ?? sessionPath,
     files: options.files?.path ?? filesPath
   }
+
+  async function login(request: Request, extra: unknown): Promise<HttpLogin | undefined> {
+    const who = await options.login(request, extra)
+    if (!who) return undefined
+    // A result of another shape is left to the checks of the handlers.
+    if (typeof who.user !== 'string') return who as HttpLogin
+    const { user, grants = [] } = who
+    const isWanted = teamsOfRequest(request, paths.files)
+    return { ...who, grants: (await teams?.grantsOf(user, grants, isWanted)) ?? grants }
+  }
+
   const shared = { origins, onError }
-  const sessions = sessionHandlerOn(signer, {
+  const sessions = sessionHandlerOn(host, {
     ...options.session,
     ...shared,
     path: paths.sessions,
@@ -38,11 +63,29 @@ export function startRules(
   const files = filesHandler({
     ...options.files,
     ...shared,
+    // A role that may delete an entry may delete its photo.
+    mayDelete: options.files?.mayDelete ?? (options.teams && 'writers'),
     path: paths.files,
     storage: options.files?.storage ?? folderStorage(uploads),
     login: sessions.login
   })
-  // The actions come last, so that none is running if an option above is refused.
-  const actions = options.actions && serveActions(peer, options.actions(peer), { onError })
-  return { sessions, files, actions, paths, origins: origins ?? [] }
+  const teams =
+    options.teams &&
+    serveTeamsOn(host.namesUnder, peer, options.teams, { renew: sessions.renew, files, onError })
+  try {
+    // The actions come last, so that none is running if an option above is refused.
+    const own = options.actions?.(peer, teams as never)
+    const definitions = teams === undefined ? own : { ...own, ...teams.actions }
+    const actions = definitions && serveActions(peer, definitions, { onError })
+    return { sessions, files, teams, actions, paths, origins: origins ?? [] }
+  } catch (error) {
+    teams?.stop()
+    throw error
+  }
+}
+
+/** A request for a file names its groups. So a photo costs the reads of one team, and not of all. */
+function teamsOfRequest({ url }: Request, filesAt: string): (team: string) => boolean {
+  const isForFile = new URL(url).pathname.startsWith(`${filesAt}/`)
+  return team => !isForFile || url.includes(segmentOf(listOf('', team), 'group'))
 }

@@ -5,12 +5,14 @@ import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
-import type { Signer } from '../session/handler.ts'
+import { ticketMsDefault } from '../session/handler.ts'
+import type { TeamRules } from '../teams/rules.ts'
+import { endEarlierTickets } from './earlier-tickets.ts'
 import { NodeServers } from './node-servers.ts'
 import { Routes } from './routes.ts'
-import { startRules, type Rules } from './rules.ts'
+import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
 import type { Settings } from './settings.ts'
-import type { AppServer, ServerOptions } from './types.ts'
+import type { AppServer } from './types.ts'
 
 /** The peer of the app, on its folder. */
 export interface Store {
@@ -29,8 +31,8 @@ export interface Store {
 const actionsEndMs = 20_000
 
 export class RunningServer {
-  readonly app: AppServer<unknown>
-  readonly #signer: Signer
+  readonly app: AppServer<unknown, TeamRules | undefined>
+  readonly #host: RulesHost
   readonly #store: Store
   readonly #servers: NodeServers
   #rules: Rules
@@ -39,11 +41,11 @@ export class RunningServer {
   #stopping: Promise<void> | undefined
   #isStopped = false
 
-  constructor(signer: Signer, store: Store, settings: Settings, options: ServerOptions<unknown>) {
+  constructor(host: RulesHost, store: Store, settings: Settings, options: AnyServerOptions) {
     const { peer, authority, takesAllDevices } = store
-    this.#signer = signer
+    this.#host = host
     this.#store = store
-    this.#rules = startRules(signer, store, options)
+    this.#rules = startRules(host, store, options)
     const rules = (): Rules => this.#rules
     const { handle, isOwnPath } = new Routes({
       settings,
@@ -64,6 +66,9 @@ export class RunningServer {
       get files() {
         return rules().files
       },
+      get teams() {
+        return rules().teams
+      },
       get actions() {
         return rules().actions
       },
@@ -78,6 +83,8 @@ export class RunningServer {
       stop: () => (this.#stopping ??= this.#stop())
     }
     this.#stopWithPeer(settings)
+    // Only a server that is alone is restored to an earlier state, and it always answers itself.
+    endEarlierTickets(peer, options.session?.lifetimeMs ?? ticketMsDefault).catch(() => undefined)
   }
 
   /** There from the call of `stop` on. */
@@ -86,9 +93,10 @@ export class RunningServer {
   }
 
   /** If the new rules are refused, the old ones go on. */
-  replaceRules(options: ServerOptions<unknown>): void {
-    const { actions } = this.#rules
-    this.#rules = startRules(this.#signer, this.#store, options)
+  replaceRules(options: AnyServerOptions): void {
+    const { actions, teams } = this.#rules
+    this.#rules = startRules(this.#host, this.#store, options)
+    teams?.stop()
     this.#earlierActions = Promise.allSettled([this.#earlierActions, actions?.stop()]).then(
       () => {}
     )
@@ -106,6 +114,7 @@ export class RunningServer {
     void ending.then(() => ended.abort())
     await pause(realSurroundings, actionsEndMs, ended.signal)
     this.#isStopped = true
+    this.#rules.teams?.stop()
     try {
       await this.#store.close()
     } finally {

@@ -6,7 +6,8 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { printable } from '../../support/escape.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import type { ServerOptions } from './types.ts'
+import { checkedRules } from '../teams/rules.ts'
+import type { AnyServerOptions } from './rules.ts'
 
 type Logger = NonNullable<PeerOptions['logger']>
 
@@ -31,11 +32,21 @@ const groups = {
   session: ['login', 'origins', 'onError', 'peer', 'key'],
   peer: ['cluster', 'storage', 'join', 'proxies', 'ticket']
 }
-const others = ['cluster', 'data', 'origins', 'key', 'join', 'proxies', 'startAnew', 'folderWaitMs']
+const others = [
+  'cluster',
+  'data',
+  'teams',
+  'origins',
+  'key',
+  'join',
+  'proxies',
+  'startAnew',
+  'folderWaitMs'
+]
 const addressesMax = 256
 
 /** Throws `ERR_OPTIONS` with all problems. */
-export function settingsOf(options: ServerOptions<never>): Settings {
+export function settingsOf(options: AnyServerOptions): Settings {
   const names = [...functions, ...Object.keys(groups), ...others]
   const reader = new OptionReader('startServer options', options, names)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
@@ -61,6 +72,7 @@ export function settingsOf(options: ServerOptions<never>): Settings {
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
   }
   reader.finish()
+  if (options.teams !== undefined) checkedRules(options.teams)
   const { peer = {} } = options
   return {
     ...settings,

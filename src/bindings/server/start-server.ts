@@ -3,13 +3,12 @@
  * after each edit, and each copy calls `startServer`. The newest copy has the newest rules.
  */
 import { StoreError } from '../../core/errors.ts'
-import type { Signer } from '../session/handler.ts'
+import type { AnyServerOptions, RulesHost } from './rules.ts'
 import { RunningServer, type Store } from './running-server.ts'
 import { settingsOf, type Settings } from './settings.ts'
-import type { AppServer, ServerOptions } from './types.ts'
 
 /** What a server needs of its platform. */
-export interface Host extends Signer {
+export interface Host extends RulesHost {
   readonly openStore: (settings: Settings) => Promise<Store>
 }
 
@@ -19,8 +18,8 @@ const serversKey = Symbol.for('dynamesh.servers')
 
 export async function startServerOn(
   host: Host,
-  options: ServerOptions<unknown>
-): Promise<AppServer<unknown>> {
+  options: AnyServerOptions
+): Promise<RunningServer['app']> {
   const settings = settingsOf(options)
   const { folder } = settings
   const servers = ((globalThis as { [serversKey]?: Servers })[serversKey] ??= new Map() as Servers)
@@ -37,7 +36,7 @@ async function startOrUpdate(
   host: Host,
   running: RunningServer | undefined,
   settings: Settings,
-  options: ServerOptions<unknown>
+  options: AnyServerOptions
 ): Promise<RunningServer> {
   if (running !== undefined && running.stopping === undefined) {
     const { cluster } = running.app.peer

@@ -7,27 +7,37 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import type { ActionServer } from '../actions/types.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
-import type { HttpLogin } from '../http/options.ts'
+import type { HttpLogin, Nobody } from '../http/options.ts'
 import type { SessionHandlerOptions } from '../session/handler.ts'
+import type { TeamRules } from '../teams/rules.ts'
+import type { TeamServer } from '../teams/types.ts'
 
 type Shared = 'login' | 'origins' | 'onError'
+type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants'] | undefined }
+/** An app without the option `teams` has none. */
+type TeamsOf<Rules> = Rules extends TeamRules ? TeamServer<Rules> : undefined
 
 /** The options of `startServer`. */
-export interface ServerOptions<Extra = void> {
+export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined = undefined> {
   /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
   readonly cluster: string
   /** The folder for the store, the key and the uploads. It is made if it is missing. */
   readonly data: string
   /**
-   * Your own login. It gives `{ user, grants }` for a request, and any falsy result if nobody is
-   * logged in. It must not read the request's body.
+   * Your own login. It gives `{ user }` for a request, and any falsy result if nobody is logged in.
+   * It may add `grants` to those of `teams`, and `limits`. It must not read the request's body.
    */
-  readonly login: SessionHandlerOptions<Extra>['login']
+  readonly login: (request: Request, extra: Extra) => Login | Nobody | Promise<Login | Nobody>
+  /**
+   * The result of `defineTeams`: the roles in a team, and the private and public collections.
+   * @default none: users have only the `grants` of `login`
+   */
+  readonly teams?: Rules | undefined
   /** Gives the actions that this server decides, by name. @default none */
-  readonly actions?: ((peer: Peer) => ActionDefinitions) | undefined
+  readonly actions?: ((peer: Peer, teams: TeamsOf<NoInfer<Rules>>) => ActionDefinitions) | undefined
   /**
    * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
-   * @default the folder `uploads` in `data`, at `/mesh/files`
+   * @default the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
    */
   readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
   /** The options `lifetimeMs` and `path` of `sessionHandler`. @default an hour, at `/mesh/session` */
@@ -74,11 +84,13 @@ export interface ServerOptions<Extra = void> {
 }
 
 /** The back end of an app. Its functions need no `this`. */
-export interface AppServer<Extra = void> {
+export interface AppServer<Extra = void, Rules extends TeamRules | undefined = undefined> {
   /** Reads and writes all data of the app, as in `peer.collection(...)`. */
   readonly peer: Peer
   /** Has `list`, `copy`, `delete` and `deleteGroup` for the files of the app. */
   readonly files: FilesHandler<Extra>
+  /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `teams`. */
+  readonly teams: TeamsOf<Rules>
   /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */
   readonly actions: ActionServer | undefined
   /**

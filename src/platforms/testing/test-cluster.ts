@@ -11,6 +11,7 @@ import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
+import { Inspector } from '../../protocol/inspection/inspector.ts'
 import { memberCode, type PeerPlatform } from '../../store/service/member-code.ts'
 import { issuedTicket } from '../../store/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
@@ -26,6 +27,8 @@ import { startPeer } from '../../store/service/start.ts'
 export interface TestDeviceOptions {
   /** The rights in its ticket. @default it may read and write everything */
   readonly grants?: readonly TicketGrant[] | undefined
+  /** Is called for each ticket, as your login is, and gives further grants. @default none */
+  readonly grantsOf?: (() => Promise<readonly TicketGrant[]>) | undefined
   /** Adds the `actionGrants` of this user to each of its tickets. @default none */
   readonly user?: string | undefined
 }
@@ -104,15 +107,17 @@ export async function testCluster(): Promise<TestCluster> {
   return {
     server,
     device: async options => {
-      new OptionReader('device options', options, ['grants', 'user']).finish()
+      new OptionReader('device options', options, ['grants', 'grantsOf', 'user']).finish()
       const ofActions = (peerId: string): readonly TicketGrant[] =>
         options?.user === undefined ? [] : grantsOfSender(senderOf(options.user, peerId))
       checked(ofActions(server.peerId))
       const login = { grants: checked(options?.grants ?? everything) }
       const device = await start({
         join: memoryAddress(server.peerId as PeerId),
-        ticket: ({ peerId }) =>
-          ticketOf({ peerId, grants: [...login.grants, ...ofActions(peerId)] })
+        ticket: async ({ peerId }) => {
+          const further = (await options?.grantsOf?.()) ?? []
+          return ticketOf({ peerId, grants: [...login.grants, ...further, ...ofActions(peerId)] })
+        }
       })
       logins.set(device, login)
       return device
@@ -170,6 +175,7 @@ function memoryPlatform(): PeerPlatform {
     clock: systemClock(),
     random: systemRandom(),
     loadMemberCode: async () => memberCode,
+    inspector: ringPeer => new Inspector(ringPeer),
     verifier: ed25519Verifier,
     identity: ed25519Identity,
     storage: () => memoryStorage(),

@@ -3,10 +3,11 @@
  * so it asks the durable members, among which every partition has an owner. The cost grows with the
  * number of lists, and not with their length.
  */
-import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { topKeysMax } from '../../core/limits.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { endOfName } from '../../protocol/inspection/names.ts'
 import type { MessageOf } from '../../protocol/wire/messages.ts'
 import type { Peer } from '../api/peer.ts'
@@ -68,6 +69,40 @@ export async function storedNames(
     isWhole:
       new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member))).size ===
       serving.partitions
+  }
+}
+
+/**
+ * The lists, or the keys of one part, that a grant for `prefix` covers. Lists lie in the order of
+ * their lengths, so it seeks the prefix once for each length that the cluster has.
+ *
+ * @throws `ERR_READ_QUORUM` if some names may be missing
+ */
+export async function* namesUnder(
+  peer: Peer,
+  kind: NameKind,
+  prefix: Uint8Array,
+  signal: AbortSignal
+): AsyncGenerator<Uint8Array> {
+  const start = toMapKey(prefix)
+  const seek = (length: number): Uint8Array =>
+    concatBytes(listPrefix(new Uint8Array(length)).subarray(0, -length), prefix)
+  // A key of one part may be the prefix itself, so that scan begins just before it.
+  const before = concatBytes(prefix.subarray(0, -1), Uint8Array.of((prefix.at(-1) ?? 1) - 1, 0xff))
+  for (let after = kind === 'lists' ? seek(prefix.length) : before; ;) {
+    const { names, next, isWhole } = await storedNames(peer, kind, after, signal)
+    if (!isWhole)
+      throw new StoreError('ERR_READ_QUORUM', 'Some lists have no server that answers. Try again.')
+    for (const name of names) {
+      const text = toMapKey(name)
+      if (text.startsWith(start) && /^([:/]|$)/.test(text.slice(start.length))) yield name
+    }
+    if (next === undefined) return
+    const reached = partsOf(next)?.[0] ?? next
+    const isPast = compareBytes(reached.subarray(0, prefix.length), prefix) > 0
+    if (kind === 'keys' && isPast) return
+    const sought = kind === 'keys' ? next : seek(reached.length + Number(isPast))
+    after = compareBytes(sought, next) > 0 ? sought : next
   }
 }
 

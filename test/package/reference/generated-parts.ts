@@ -49,6 +49,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   files: () => functionSections('entry/files', 'entry/files-react', 'entry/files-server'),
   session: () => functionSections('entry/session', 'entry/session-react', 'entry/session-server'),
   server: () => ownFunctionSections('entry/server', 'entry/nodejs'),
+  teams: () => functionSections('entry/teams', 'entry/teams-react', 'entry/teams-server'),
   rendered: () => functionSections('entry/rendered'),
   agree: () => functionSections('entry/agree'),
   actions: () => functionSections('entry/actions'),

@@ -14,6 +14,7 @@ import type { Peer } from '../../../store/api/peer.ts'
 import { Monitor } from '../../../store/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer.ts'
 import { startPeer } from '../../../store/service/start.ts'
+import { markRestored } from '../../../support/restore-mark.ts'
 import { issueTicket } from '../authority.ts'
 import { ringTools } from '../control/ring-tools.ts'
 import { controlServer } from '../control/server.ts'
@@ -153,6 +154,7 @@ async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promis
       `The backup is old, so the data come from the servers in DYNAMESH_JOIN, and ${skipped} of its ` +
         'copies are left out. If those servers have lost their data too, restore their backups.'
     )
+  await markRestored(peer)
   await rm(file)
   await syncFolder(settings.folder)
 }

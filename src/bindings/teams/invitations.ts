@@ -1,0 +1,49 @@
+/**
+ * The secret of an invitation never reaches a server. It is the seed of a key pair: the team stores
+ * the public key, and a guest sends a signature of her own name. An action's input is stored, and is
+ * in backups, but whoever reads that signature there cannot join with it.
+ *
+ * A page loads this file only when it invites or joins.
+ */
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { fromHex, toHex } from '../../core/bytes/bytes.ts'
+import { sha256 } from '../../core/bytes/hash.ts'
+import { StoreError } from '../../core/errors.ts'
+import { realSurroundings } from '../../support/surroundings.ts'
+import { utf8 } from '../../support/text.ts'
+import { isTeamId } from './ids.ts'
+import type { NewInvitation } from './types.ts'
+
+export interface Proof {
+  readonly team: string
+  readonly id: string
+  readonly signature: string
+}
+
+const seedOf = (secret: string): Uint8Array => sha256(utf8(`dynamesh invitation ${secret}`))
+const idOf = (secret: string): string => toHex(ed25519.getPublicKey(seedOf(secret)))
+const signed = (team: string, user: string): Uint8Array =>
+  utf8(JSON.stringify(['dynamesh joining 1', team, user]))
+
+/** The code has only characters that every part of a URL takes as they are. */
+export function newInvitation(team: string): NewInvitation {
+  const secret = toHex(realSurroundings.randomBytes(16))
+  return { id: idOf(secret), code: `${team.replace(':', '~')}~${secret}` }
+}
+
+/** `text` is a code, or a link with one. Throws `ERR_OPTIONS`, which does not repeat the text. */
+export function proofOf(text: unknown, user: string): Proof {
+  const form = /(?<![\w~-])([\w-]{1,36}(?:~[\da-z]{8})?)~([\da-f]{32})(?!\w)/
+  const [, named = '', secret = ''] = form.exec(String(text).replaceAll(/%7e/gi, '~')) ?? []
+  const team = named.replace('~', ':')
+  if (!isTeamId(team))
+    throw new StoreError('ERR_OPTIONS', 'This is no invitation. Check that the link is whole.')
+  const signature = toHex(ed25519.sign(signed(team, user), seedOf(secret)))
+  return { team, id: idOf(secret), signature }
+}
+
+export function isProof({ team, id, signature }: Proof, user: string): boolean {
+  const [key, bytes] = [fromHex(id), fromHex(signature)]
+  if (key?.length !== 32 || bytes?.length !== 64) return false
+  return ed25519.verify(bytes, signed(team, user), key, { zip215: false })
+}

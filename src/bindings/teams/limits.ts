@@ -1,0 +1,21 @@
+/** The bounds of teams. `docs/guides/teams.md` states them for users. */
+const dayMs = 86_400_000
+
+export const teamLimits = {
+  members: 2000,
+  /** A team's roster is one value, so very long names of users leave room for fewer members. */
+  rosterBytes: 768 * 1024,
+  invitations: 100,
+  /** Members who were removed while a link was open. Past it, the oldest links end. */
+  barred: 2000,
+  nameBytes: 1024,
+  /** Of a collection or a role. With a team's id, it must fit the name of a group of files. */
+  ruleNameBytes: 32,
+  collections: 100,
+  /** Grants that a ticket keeps free for the app's own. */
+  ownGrants: 64,
+  invitationMsDefault: 7 * dayMs,
+  invitationMsMax: 366 * dayMs,
+  /** How long the row of a past member stays, so that a late write cannot bring her back. */
+  pastMemberMs: 30 * dayMs
+} as const

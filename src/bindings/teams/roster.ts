@@ -1,0 +1,208 @@
+/**
+ * A team's *roster* says who its members are. It is a value of `agree`, so all changes of a team take
+ * effect in one order: of two admins who remove each other, the second is no admin any more.
+ *
+ * This file is pure. `memberships.ts` agrees on its results, and writes them to the lists.
+ */
+import { assert } from '../../core/errors.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import { utf8Bytes } from '../../support/text.ts'
+import { hashOf } from './ids.ts'
+import { teamLimits } from './limits.ts'
+import type { TeamRefusal } from './refusals.ts'
+import type { CheckedRules } from './rules.ts'
+import type { MemberRow, StoredInvitation } from './stored.ts'
+
+export interface Roster {
+  readonly format: 1
+  /** Rises with each change, to the time at least. So it also passes the rows of a restored backup. */
+  readonly version: number
+  readonly name: string
+  readonly founder?: string | undefined
+  /** In the order of joining. A deleted team keeps them until its data is erased. */
+  readonly members: readonly (readonly [user: string, role: string])[]
+  readonly invitations: readonly (StoredInvitation & { readonly version: number })[]
+  /** A user whom an admin has removed, or given another role, cannot come back by an older link. */
+  readonly barred: readonly (readonly [userHash: string, version: number])[]
+  /** The ids of the last requests, so that one which is repeated after a crash counts once. */
+  readonly requests: readonly string[]
+  readonly isDeleted?: true
+}
+
+export type Change =
+  | { readonly type: 'found'; readonly name: string; readonly user: string }
+  | { readonly type: 'rename'; readonly name: string }
+  | ({ readonly type: 'invite' } & Omit<StoredInvitation, 'by'>)
+  | { readonly type: 'withdraw'; readonly id: string }
+  | { readonly type: 'join'; readonly id: string; readonly user: string }
+  | { readonly type: 'add'; readonly users: readonly string[]; readonly role: string }
+  | { readonly type: 'set-role'; readonly user: string; readonly role: string }
+  | { readonly type: 'remove'; readonly user: string }
+  | { readonly type: 'delete' }
+
+export interface TeamRequest {
+  readonly id: string
+  readonly change: Change
+  /** The user who asks. A back end is none, and may do everything. */
+  readonly by: string | undefined
+  /** Those of the change's users who have as many teams as their tickets hold. */
+  readonly fullUsers: ReadonlySet<string>
+  readonly nowMs: number
+}
+
+export type Outcome =
+  | { readonly refusal: TeamRefusal }
+  /** `users` are those whose rows must be written, even if they look right. */
+  | { readonly refusal?: undefined; readonly roster: Roster; readonly users: readonly string[] }
+
+const requestsMax = 64
+
+export function usersOf(change: Change): readonly string[] {
+  return 'users' in change ? change.users : 'user' in change ? [change.user] : []
+}
+
+export function outcomeOf(
+  rules: CheckedRules,
+  old: Roster | undefined,
+  request: TeamRequest
+): Outcome {
+  const { id, change, by, nowMs } = request
+  const users = usersOf(change)
+  if (old?.requests.includes(id) === true) return { roster: old, users }
+  const roster = old ?? (change.type === 'found' ? foundedBy(change) : undefined)
+  if (roster === undefined || roster.isDeleted) return { refusal: 'no team' }
+  if (change.type === 'found' && old !== undefined)
+    return old.founder === change.user ? { roster, users } : { refusal: 'team exists' }
+
+  const before = new Map(roster.members)
+  const isAdmin = by === undefined || rules.adminRoles.has(before.get(by) ?? '')
+  const isOwnChoice = ['found', 'join', 'remove'].includes(change.type) && users[0] === by
+  if (!isAdmin && !isOwnChoice) return { refusal: 'not an admin' }
+  // It names no user, or an admin could make the back end write to any user's list.
+  if (change.type === 'remove' && !before.has(change.user)) return { roster, users: [] }
+
+  const version = Math.max(roster.version + 1, Math.floor(nowMs))
+  const changed = applied(rules, { ...roster, version }, request)
+  if (typeof changed === 'string') return { refusal: changed }
+  const next = tidied(rules, barring(before, changed, request), request)
+  const refusal = brokenBound(rules, roster, next, request)
+  assert(new Map(next.members).size === next.members.length, 'a user is a member once')
+  return refusal === undefined ? { roster: next, users } : { refusal }
+}
+
+function foundedBy({ name, user }: { readonly name: string; readonly user: string }): Roster {
+  const lists = { members: [], invitations: [], barred: [], requests: [] }
+  return { format: 1, version: 0, name, founder: user, ...lists }
+}
+
+function applied(
+  rules: CheckedRules,
+  roster: Roster,
+  { change, by, nowMs }: TeamRequest
+): Roster | TeamRefusal {
+  const { invitations, version } = roster
+  const members = new Map(roster.members)
+  const giving = (role: string): Roster | TeamRefusal => {
+    for (const user of usersOf(change)) members.set(user, role)
+    return rules.roles.has(role) ? { ...roster, members: [...members] } : 'no role'
+  }
+  switch (change.type) {
+    case 'found':
+      return giving(rules.founderRole)
+    case 'rename':
+      return { ...roster, name: change.name }
+    case 'invite': {
+      const { id, role, expiresAt } = change
+      const others = invitations.filter(invitation => invitation.id !== id)
+      const invitation = { id, role, expiresAt, version, ...(by !== undefined && { by }) }
+      return rules.roles.has(role) ? { ...roster, invitations: [...others, invitation] } : 'no role'
+    }
+    case 'withdraw':
+      return { ...roster, invitations: invitations.filter(({ id }) => id !== change.id) }
+    case 'join': {
+      // A member who opens a link again keeps her role.
+      if (members.has(change.user)) return roster
+      const link = invitations.find(({ id, expiresAt }) => id === change.id && expiresAt > nowMs)
+      const barredAt = new Map(roster.barred).get(hashOf(change.user)) ?? 0
+      return link === undefined || link.version < barredAt ? 'no invitation' : giving(link.role)
+    }
+    case 'add':
+      return giving(change.role)
+    case 'set-role':
+      return members.has(change.user) ? giving(change.role) : 'no member'
+    case 'remove':
+      return { ...roster, members: roster.members.filter(([user]) => user !== change.user) }
+    case 'delete':
+      return { ...roster, name: '', invitations: [], isDeleted: true }
+  }
+}
+
+/** A member who leaves by her own choice may come back by her link. */
+function barring(
+  before: ReadonlyMap<string, string>,
+  roster: Roster,
+  { change, by }: TeamRequest
+): Roster {
+  const [after, barred] = [new Map(roster.members), new Map(roster.barred)]
+  for (const user of usersOf(change))
+    if (user !== by && before.has(user) && before.get(user) !== after.get(user))
+      barred.set(hashOf(user), roster.version)
+  return { ...roster, barred: [...barred].toSorted(([, a], [, b]) => a - b) }
+}
+
+/** A link ends with its maker's right to manage, or a removed admin could let her friends in. */
+function tidied(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest): Roster {
+  const members = new Map(roster.members)
+  const forgottenAt = roster.barred.at(-teamLimits.barred - 1)?.[1] ?? 0
+  const invitations = roster.invitations.filter(
+    ({ by, expiresAt, version }) =>
+      expiresAt > nowMs &&
+      version > forgottenAt &&
+      (by === undefined || rules.adminRoles.has(members.get(by) ?? ''))
+  )
+  const oldest = Math.min(...invitations.map(({ version }) => version))
+  return {
+    ...roster,
+    invitations,
+    barred: roster.barred.filter(([, version]) => version > oldest),
+    requests: [...roster.requests, id].slice(-requestsMax)
+  }
+}
+
+function brokenBound(
+  { adminRoles }: CheckedRules,
+  before: Roster,
+  after: Roster,
+  { fullUsers }: TeamRequest
+): TeamRefusal | undefined {
+  const hasAdmin = ({ members }: Roster): boolean =>
+    members.some(([, role]) => adminRoles.has(role))
+  // A team whose admins' role the app has renamed has none, and its members may still leave.
+  if (hasAdmin(before) && !hasAdmin(after)) return 'last admin'
+  if (after.invitations.length > teamLimits.invitations) return 'too many invitations'
+  const joined = after.members.slice(before.members.length)
+  if (joined.some(([user]) => fullUsers.has(user))) return 'too many teams'
+  const isTooLarge = (): boolean =>
+    after.members.length > teamLimits.members ||
+    utf8Bytes(JSON.stringify(after.members)) > teamLimits.rosterBytes
+  return joined.length > 0 && isTooLarge() ? 'too many members' : undefined
+}
+
+/**
+ * Rows are written only from agreed rosters. So a row with a higher version proves that a restore
+ * has brought back an older roster, which must not give a removed member her place again.
+ */
+export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow>[]): Roster {
+  const newer = rows.filter(({ value }) => value.version > roster.version)
+  if (newer.length === 0 || roster.isDeleted) return roster
+  const ids = new Set(newer.map(({ id }) => id))
+  const members = [
+    ...roster.members.filter(([user]) => !ids.has(hashOf(user))),
+    ...newer.flatMap(({ value: { user, role } }) =>
+      user === undefined || role === undefined ? [] : [[user, role] as const]
+    )
+  ]
+  // Nothing tells which links were withdrawn, and for whom.
+  const version = Math.max(...newer.map(({ value }) => value.version))
+  return { ...roster, version, members, invitations: [] }
+}

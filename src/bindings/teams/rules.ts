@@ -1,0 +1,186 @@
+/** An app's declaration of who may do what, its checks, and the answers that follow from it. */
+import { StoreError } from '../../core/errors.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { userOfId } from '../../support/own-id.ts'
+import { utf8Bytes } from '../../support/text.ts'
+import { teamLimits } from './limits.ts'
+
+/**
+ * What a user may do in a collection and its groups. `'read'`: see all entries. `'own'`: also add
+ * entries, and change and delete those. `'write'`: also change and delete those of others.
+ */
+export type Access = 'read' | 'own' | 'write'
+
+/** The access of one role to each collection. With `members: 'manage'` it is an admin's role. */
+export type RoleRules = Readonly<Record<string, Access | 'manage'>>
+
+/** Who may do what in an app. A collection that it does not name is closed. */
+export interface TeamRules {
+  /** The roles in a team, by name. A founder gets the first role that manages the members. */
+  readonly roles: Readonly<Record<string, RoleRules>>
+  /** Collections in which each user has the group `userGroup(user)` alone. @default none */
+  readonly private?: Readonly<Record<string, 'read' | 'write'>> | undefined
+  /** Collections that are open to all who are logged in. @default none */
+  readonly public?: Readonly<Record<string, Access>> | undefined
+  /** Entries that users may put into each list. @default only the servers' `keysMax` */
+  readonly itemsMax?: number | undefined
+}
+
+/** The names of the roles. */
+export type RoleOf<Rules extends TeamRules> = keyof Rules['roles'] & string
+
+/** The names of a team's collections. */
+export type TeamCollectionOf<Rules extends TeamRules> = Exclude<
+  { [Role in keyof Rules['roles']]: keyof Rules['roles'][Role] & string }[keyof Rules['roles']],
+  'members'
+>
+
+/** `'edit'` stands for changing and for deleting an entry. */
+export type Verb = 'read' | 'add' | 'edit'
+
+type Accesses = ReadonlyMap<string, Access>
+
+/** The declaration in maps, so that a role or a collection named `constructor` finds nothing. */
+export interface CheckedRules {
+  readonly roles: ReadonlyMap<string, Accesses>
+  readonly adminRoles: ReadonlySet<string>
+  readonly founderRole: string
+  readonly teamCollections: ReadonlySet<string>
+  readonly private: Accesses
+  readonly public: Accesses
+  readonly itemsMax: number | undefined
+}
+
+const accesses: readonly Access[] = ['read', 'own', 'write']
+const noAccess: Accesses = new Map()
+const checked = new WeakMap<TeamRules, CheckedRules>()
+
+/**
+ * Checks an app's rules, and returns them. In TypeScript, the calls then know the names of its roles
+ * and collections. Throws `ERR_OPTIONS`.
+ *
+ * @example const declared = defineTeams({ roles: { admin: { expenses: 'write', members: 'manage' }, member: { expenses: 'own' } } })
+ */
+export function defineTeams<const Rules extends TeamRules>(rules: Rules): Rules {
+  checkedRules(rules)
+  return rules
+}
+
+export function checkedRules(rules: TeamRules): CheckedRules {
+  const known = checked.get(rules) ?? check(rules)
+  checked.set(rules, known)
+  return known
+}
+
+function check(rules: TeamRules): CheckedRules {
+  const reader = new OptionReader('teams', rules, ['roles', 'private', 'public', 'itemsMax'])
+  const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
+  const given = entriesOf(reader.get('roles'), 'roles', problem)
+  const adminRoles = new Set<string>()
+  const roles = new Map(
+    given.map(([role, rights]) => {
+      const all = entriesOf(rights, `roles.${role}`, problem)
+      const members = all.find(([name]) => name === 'members')?.[1]
+      if (members === 'manage') adminRoles.add(role)
+      else if (members !== undefined && members !== 'read')
+        problem(`roles.${role}.members must be 'manage' or 'read'`)
+      const collections = all.filter(([name]) => name !== 'members')
+      return [role, accessesOf(collections, `roles.${role}`, accesses, problem)]
+    })
+  )
+  const section = (name: string, allowed: readonly Access[]): Accesses =>
+    accessesOf(entriesOf(reader.get(name) ?? {}, name, problem), name, allowed, problem)
+  const [ofUser, ofAll] = [section('private', ['read', 'write']), section('public', accesses)]
+  const teamCollections = new Set([...roles.values()].flatMap(rights => [...rights.keys()]))
+  const names = [...teamCollections, ...ofUser.keys(), ...ofAll.keys()]
+  for (const name of names.filter((each, at) => names.indexOf(each) !== at))
+    problem(`${name} must be in only one of roles, private and public`)
+  if (names.length > teamLimits.collections)
+    problem(`at most ${teamLimits.collections} collections may be named`)
+  const [founderRole = ''] = adminRoles
+  if (adminRoles.size === 0) problem("one of the roles needs members: 'manage'")
+  const itemsMax = reader.integer('itemsMax', undefined, 1, 2 ** 32)
+  reader.finish()
+  return {
+    roles,
+    adminRoles,
+    founderRole,
+    teamCollections,
+    private: ofUser,
+    public: ofAll,
+    itemsMax
+  }
+}
+
+type Problem = (text: string) => void
+type Entries = readonly (readonly [string, unknown])[]
+
+function entriesOf(given: unknown, where: string, problem: Problem): Entries {
+  const isObject = typeof given === 'object' && given !== null && !Array.isArray(given)
+  if (!isObject) problem(`${where} must be an object`)
+  const entries = isObject ? Object.entries(given) : []
+  // A grant ends at these separators, and the library's own lists begin with `@`.
+  for (const [name] of entries)
+    if (
+      !/^[^@:/][^:/]*$/.test(name) ||
+      !name.isWellFormed() ||
+      utf8Bytes(name) > teamLimits.ruleNameBytes
+    )
+      problem(
+        `the name ${JSON.stringify(name)} in ${where} must have 1..${teamLimits.ruleNameBytes} ` +
+          'bytes, neither : nor /, and no @ at its start'
+      )
+  return entries
+}
+
+function accessesOf(
+  entries: Entries,
+  where: string,
+  allowed: readonly Access[],
+  problem: Problem
+): Accesses {
+  for (const [name, access] of entries)
+    if (!allowed.includes(access as Access))
+      problem(`${where}.${name} must be one of '${allowed.join("', '")}'`)
+  return new Map(entries as readonly (readonly [string, Access])[])
+}
+
+/** A role that the app no longer declares gives access to nothing. */
+export function accessesOfRole({ roles }: CheckedRules, role: string | undefined): Accesses {
+  return (role === undefined ? undefined : roles.get(role)) ?? noAccess
+}
+
+/** What both roles allow. */
+export function sharedAccesses(rules: CheckedRules, first: string, second: string): Accesses {
+  const other = accessesOfRole(rules, second)
+  return new Map(
+    [...accessesOfRole(rules, first)].flatMap(([name, access]) => {
+      const lower = accesses[Math.min(rankOf(access), rankOf(other.get(name)))]
+      return lower === undefined ? [] : [[name, lower] as const]
+    })
+  )
+}
+
+export function losesAccess(rules: CheckedRules, before: string, after: string): boolean {
+  const kept = accessesOfRole(rules, after)
+  return [...accessesOfRole(rules, before)].some(
+    ([name, access]) => rankOf(kept.get(name)) < rankOf(access)
+  )
+}
+
+const rankOf = (access: Access | undefined): number =>
+  access === undefined ? -1 : accesses.indexOf(access)
+
+/** What the servers answer to `user`, who has this access. Throws `ERR_OPTIONS` for another verb. */
+export function allows(access: Access | undefined, user: string, verb: Verb, id?: string): boolean {
+  if (verb === 'read') return access !== undefined
+  if (!['add', 'edit'].includes(verb))
+    throw new StoreError('ERR_OPTIONS', "can takes 'read', 'add', 'edit', or for a team 'manage'.")
+  if (access !== 'own') return access === 'write'
+  return id === undefined ? verb === 'add' : userOfId(id) === user
+}
+
+export function mustBeRole({ roles }: CheckedRules, role: string): void {
+  if (!roles.has(role))
+    throw new StoreError('ERR_OPTIONS', `The role must be one of ${[...roles.keys()].join(', ')}.`)
+}

@@ -1,0 +1,173 @@
+/** The teams in a back end: the grants of a user, the back end's own calls, and erasing. */
+import type { TicketGrant } from '../../store/api/access.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { restoredAtMs } from '../../support/restore-mark.ts'
+import { endingWith } from '../../support/stopping.ts'
+import { inviting, teamActions } from './action.ts'
+import { eraseDeletedTeams, type NamesUnder } from './erasing.ts'
+import { grantsFor, teamsMaxOf } from './grants.ts'
+import { generationOf, isChosenId, isTeamId, randomDigits } from './ids.ts'
+import { lifetimeOf, mustBe } from './inputs.ts'
+import { newInvitation } from './invitations.ts'
+import { teamLimits } from './limits.ts'
+import { Memberships } from './memberships.ts'
+import { errorOf } from './refusals.ts'
+import type { Change } from './roster.ts'
+import { checkedRules, mustBeRole, sharedAccesses, type TeamRules } from './rules.ts'
+import { generationIn, membershipsIn, membersIn } from './stored.ts'
+import type { ServeTeamsOptions, TeamServer } from './types.ts'
+
+/** What `startServer` needs beside the public calls. */
+export interface InnerTeamServer extends TeamServer {
+  /** `isWanted` leaves out teams that a request is not about, and so saves their reads. */
+  grantsOf(
+    this: void,
+    user: string,
+    own?: readonly TicketGrant[],
+    isWanted?: (team: string) => boolean
+  ): Promise<readonly TicketGrant[]>
+}
+
+export function serveTeamsOn(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  declared: TeamRules,
+  options: ServeTeamsOptions
+): InnerTeamServer {
+  const rules = checkedRules(declared)
+  mustBeValid(options)
+  const memberships = new Memberships(peer, rules, async user => void (await options.renew(user)))
+  const ending = endingWith(peer)
+  const { files, onError = print } = options
+  const report = (error: unknown): void => {
+    try {
+      onError(error)
+    } catch (thrown) {
+      print(thrown)
+    }
+  }
+  void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
+
+  async function make(team: string, change: Change): Promise<void> {
+    mustBe.team(team)
+    const outcome = await memberships.agree(team, change, undefined, randomDigits())
+    if (outcome.refusal !== undefined) throw errorOf(outcome.refusal)
+    await memberships.settle(team, outcome.users)
+  }
+
+  return {
+    actions: teamActions(memberships),
+    grantsOf: (user, own = [], isWanted = () => true) => grantsOf(memberships, user, own, isWanted),
+    // The team often comes from an action's input, and a rule should refuse that, and not fail.
+    roleOf: async (team, user) => {
+      mustBe.user(user)
+      return isTeamId(team) ? memberships.roleOf(team, user) : undefined
+    },
+    teamsOf: async user =>
+      membershipsIn(await memberships.rowsOfUser(user)).map(({ id, name, role }) => ({
+        id,
+        name,
+        role
+      })),
+    members: async team =>
+      isTeamId(team) ? membersIn(rules, await memberships.rowsOfTeam(team)) : [],
+    found: async (user, name, given) => {
+      const reader = new OptionReader('found options', given, ['id'])
+      const id = reader.get('id') ?? randomDigits() + randomDigits()
+      if (!isChosenId(id))
+        reader.problem('ERR_OPTIONS', 'id must have 1..36 letters, digits, _ and -, and no - first')
+      reader.finish()
+      mustBe.user(user)
+      mustBe.name(name)
+      await make(id as string, { type: 'found', name, user })
+      return id as string
+    },
+    add: async (team, given, role) => {
+      const users = [...new Set([given].flat())]
+      if (users.length > teamLimits.members) throw errorOf('too many members')
+      for (const user of users) mustBe.user(user)
+      mustBeRole(rules, role)
+      await make(team, { type: 'add', users, role })
+    },
+    remove: async (team, user) => {
+      mustBe.user(user)
+      await make(team, { type: 'remove', user })
+    },
+    invite: async (team, role, given) => {
+      mustBe.team(team)
+      mustBeRole(rules, role)
+      const [invitation, lifetimeMs] = [newInvitation(team), lifetimeOf(given)]
+      await make(team, inviting({ id: invitation.id, role, lifetimeMs }))
+      return invitation
+    },
+    withdraw: async (team, id) => {
+      mustBe.id(id)
+      await make(team, { type: 'withdraw', id })
+    },
+    rename: async (team, name) => {
+      mustBe.name(name)
+      await make(team, { type: 'rename', name })
+    },
+    delete: team => make(team, { type: 'delete' }),
+    stop: () => ending.abort()
+  }
+}
+
+/**
+ * A crash or a restore can leave the user's list and a team's list at different changes. So a user
+ * gets only what both give, and never a right that the list of members does not show.
+ */
+async function grantsOf(
+  memberships: Memberships,
+  user: string,
+  own: readonly TicketGrant[],
+  isWanted: (team: string) => boolean
+): Promise<readonly TicketGrant[]> {
+  const { rules } = memberships
+  const [rows, restoredMs] = await Promise.all([
+    memberships.rowsOfUser(user),
+    restoredAtMs(memberships.peer, memberships.strict)
+  ])
+  // A user with more teams than fit keeps the earlier ones, and so is never locked out of the app.
+  const held = membershipsIn(rows).slice(0, teamsMaxOf(rules, own.length))
+  const teams = await Promise.all(
+    held
+      .filter(({ id }) => isWanted(id))
+      .map(async ({ id, role }) => ({ id, role, shown: await memberships.roleOf(id, user) }))
+  )
+  const present = generationIn(rows)
+  const roles = [
+    ...rows.map(({ id, value }) => [id, value.role] as const),
+    ...teams.map(({ id, shown }) => [id, shown] as const)
+  ]
+  const hasLostOne = roles.some(
+    ([id, role]) => role !== rules.founderRole && generationOf(id, user) === present
+  )
+  // A backup may have a generation that had ended. Generations leap to the time, so those from
+  // before a restore are all below its second.
+  const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
+  const ended = hasLostOne ? Math.max(present, restored) : restored
+  const generation = ended < present ? present : await memberships.endGeneration(user, ended)
+  const accesses = teams.flatMap(({ id, role, shown }) =>
+    shown === undefined ? [] : [[id, sharedAccesses(rules, role, shown)] as const]
+  )
+  return [...own, ...grantsFor(rules, user, generation, accesses)]
+}
+
+function mustBeValid(options: ServeTeamsOptions): void {
+  const reader = new OptionReader('serveTeams options', options, ['renew', 'files', 'onError'])
+  if (typeof reader.get('renew') !== 'function')
+    reader.problem('ERR_OPTIONS', 'renew must be a function, such as that of a session handler')
+  if (typeof (reader.get('onError') ?? print) !== 'function')
+    reader.problem('ERR_OPTIONS', 'onError must be a function')
+  const files = reader.get('files')
+  if (files !== undefined && typeof Reflect.get(Object(files), 'deleteGroup') !== 'function')
+    reader.problem('ERR_OPTIONS', 'files must be a result of filesHandler')
+  reader.finish()
+}
+
+function print(error: unknown): void {
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a team's data is still there.
+  console.error('dynamesh: erasing a deleted team has failed, and is tried again:', error)
+}

@@ -1,0 +1,105 @@
+/** An app's teams on a test cluster, with devices in place of pages. */
+import type { TicketGrant } from '../../store/api/access.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { until } from '../../support/live.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { endingWith } from '../../support/stopping.ts'
+import { actionsOf, serveActions } from '../actions/calls.ts'
+import type { ActionDefinitions } from '../actions/definition.ts'
+import type { Actions } from '../actions/types.ts'
+import type { NamesUnder } from './erasing.ts'
+import { teamsOf } from './page.ts'
+import type { TeamRules } from './rules.ts'
+import { serveTeamsOn } from './team-server.ts'
+import type { Teams, TeamServer } from './types.ts'
+
+/** Options of `testApp`, as `startServer` takes them. */
+export interface TestAppOptions<Rules extends TeamRules, Definitions extends ActionDefinitions> {
+  /** The result of `defineTeams`. */
+  readonly teams: Rules
+  /** Gives the app's actions, by name. @default none */
+  readonly actions?: ((peer: Peer, teams: TeamServer<NoInfer<Rules>>) => Definitions) | undefined
+}
+
+/** One device of a user. `useTeams` takes it in place of a session. */
+export interface TestUser<Rules extends TeamRules, Definitions extends ActionDefinitions> {
+  /** The user's name. */
+  readonly user: string
+  /** The device's peer. `cutNetwork(true)` takes it offline. */
+  readonly peer: Peer
+  /** The user's teams. */
+  readonly teams: Teams<Rules>
+  /** The user's actions. */
+  readonly actions: Actions<Definitions>
+}
+
+/** The back end of an app, inside a test. */
+export interface TestApp<
+  Rules extends TeamRules = TeamRules,
+  Definitions extends ActionDefinitions = ActionDefinitions
+> {
+  /** The back end's peer, which reads and writes everything. */
+  readonly peer: Peer
+  /** The back end's calls for teams. */
+  readonly teams: TeamServer<Rules>
+  /**
+   * Starts a further device, on which this user is logged in.
+   *
+   * @example const ada = await app.logIn('ada')
+   */
+  logIn(this: void, user: string): Promise<TestUser<Rules, Definitions>>
+  /**
+   * Stops all peers. Their data is gone then.
+   *
+   * @example await app.stop()
+   */
+  stop(this: void): Promise<void>
+}
+
+interface Cluster {
+  readonly server: Peer
+  device(options: {
+    user: string
+    grants: []
+    grantsOf: () => Promise<readonly TicketGrant[]>
+  }): Promise<Peer>
+  stop(): Promise<void>
+}
+
+export async function testAppOn<Rules extends TeamRules, Definitions extends ActionDefinitions>(
+  { namesUnder, testCluster }: { namesUnder: NamesUnder; testCluster: () => Promise<Cluster> },
+  options: TestAppOptions<Rules, Definitions>
+): Promise<TestApp<Rules, Definitions>> {
+  new OptionReader('testApp options', options, ['teams', 'actions']).finish()
+  const cluster = await testCluster()
+  const { server } = cluster
+  const devices = new Map<string, Peer[]>()
+  const renew = (user: string): Promise<unknown> =>
+    Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
+  try {
+    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, options.teams, { renew })
+    serveActions(server, { ...options.actions?.(server, teams), ...teams.actions })
+    return {
+      peer: server,
+      teams,
+      logIn: async user => {
+        const peer = await cluster.device({
+          user,
+          grants: [],
+          grantsOf: () => teams.grantsOf(user)
+        })
+        devices.set(user, [...(devices.get(user) ?? []), peer])
+        const [own, actions] = [
+          teamsOf({ peer, user }, options.teams),
+          actionsOf<Definitions>(peer, user)
+        ]
+        await until(own.live(), ({ isKnown }) => isKnown, endingWith(peer).signal)
+        return { user, peer, teams: own, actions }
+      },
+      stop: () => cluster.stop()
+    }
+  } catch (error) {
+    await cluster.stop()
+    throw error
+  }
+}

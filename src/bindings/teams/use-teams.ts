@@ -1,0 +1,83 @@
+/** React's hooks for teams. */
+import { useMemo } from 'react'
+import { StoreError } from '../../core/errors.ts'
+import { cell } from '../../support/live.ts'
+import { useLive } from '../react/use-live.ts'
+import { teamsOf, type TeamSession } from './page.ts'
+import { checkedRules, type TeamRules } from './rules.ts'
+import { canOutsideTeams, teamOf, type TeamParts } from './team.ts'
+import type { MembersState, Team, TeamCalls, TeamInfo, TeamsState } from './types.ts'
+
+/** Options of `useTeams`. */
+export interface UseTeamsOptions<Rules extends TeamRules = TeamRules> {
+  /**
+   * The user, and the result of `teamsOf` in the back end, for a page that a server renders. They are
+   * shown until the device knows its own.
+   * @default none
+   */
+  readonly initial?:
+    | { readonly user: string; readonly teams: readonly TeamInfo<Rules>[] }
+    | undefined
+}
+
+const noMembers = { members: [], invitations: [], isKnown: false, error: undefined }
+const noSession = async (): Promise<never> => {
+  throw new StoreError('ERR_USAGE', 'The session is not open yet. Disable the button until it is.')
+}
+
+/**
+ * The teams of a session's user, with `found`, `join` and `can`. Without a session there are none,
+ * and the calls reject.
+ *
+ * @example const { teams: all, found, join } = useTeams(session, rules)
+ */
+export function useTeams<Rules extends TeamRules>(
+  session: TeamSession | undefined,
+  rules: Rules,
+  { initial }: UseTeamsOptions<Rules> = {}
+): TeamsState<Rules> & TeamCalls<Rules> {
+  const teams = session && teamsOf<TeamRules>(session, rules)
+  const early = useMemo(
+    () => beforeSession(rules, initial as UseTeamsOptions['initial']),
+    [rules, initial]
+  )
+  const state = useLive<TeamsState>(teams?.live(), early)
+  const { found, join, can } = teams ?? early
+  const shown = state.isKnown || state.teams.length > 0 || !early.isKnown ? state : early
+  return { ...shown, found, join, can } as unknown as TeamsState<Rules> & TeamCalls<Rules>
+}
+
+/**
+ * The members of a team, and its open invitations.
+ *
+ * @example const { members, invitations } = useMembers(team)
+ */
+export function useMembers<Rules extends TeamRules>(
+  team: Team<Rules> | undefined
+): MembersState<Rules> {
+  return useLive<MembersState<Rules>>(team?.members(), noMembers)
+}
+
+function beforeSession(
+  rules: TeamRules,
+  initial: UseTeamsOptions['initial']
+): TeamsState & TeamCalls {
+  const members = cell<MembersState>(noMembers)
+  const parts: TeamParts = {
+    rules: checkedRules(rules),
+    user: initial?.user ?? '',
+    ask: noSession,
+    members: () => members
+  }
+  return {
+    teams: (initial?.teams ?? []).map(team =>
+      teamOf(parts, { ...team, isNew: false, isBeyondLimit: false })
+    ),
+    isKnown: initial !== undefined,
+    isFull: false,
+    error: undefined,
+    found: noSession,
+    join: noSession,
+    can: (...question) => initial !== undefined && canOutsideTeams(parts, ...question)
+  }
+}

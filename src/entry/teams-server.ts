@@ -1,0 +1,29 @@
+/**
+ * `dynamesh/teams/server`: teams for a back end that mounts its own session handler.
+ *
+ * @packageDocumentation
+ */
+import type { TeamRules } from '../bindings/teams/rules.ts'
+import { serveTeamsOn } from '../bindings/teams/team-server.ts'
+import type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
+import type { Peer } from '../store/api/peer.ts'
+import { namesUnder } from '../store/operations/stored-names.ts'
+
+export type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
+
+/**
+ * Keeps the teams of an app, until it is stopped or the peer is. Give its `grantsOf` to your login,
+ * and its `actions` to `serveActions`. `startServer` does all that for its option `teams`. Throws
+ * `ERR_OPTIONS`.
+ *
+ * @example const served = serveTeams(peer, rules, { renew: async user => console.log(user) })
+ */
+export function serveTeams<Rules extends TeamRules>(
+  peer: Peer,
+  rules: Rules,
+  options: ServeTeamsOptions
+): TeamServer<Rules> {
+  const teams = serveTeamsOn(namesUnder, peer, rules, options)
+  // `users.map(teams.grantsOf)` would pass further arguments.
+  return { ...teams, grantsOf: (user, own) => teams.grantsOf(user, own) }
+}
