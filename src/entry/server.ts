@@ -31,6 +31,5 @@ export function startServer<Extra = void, const Rules extends TeamRules | undefi
   options: ServerOptions<Extra, Rules>
 ): Promise<AppServer<Extra, Rules>> {
   const host = { authorityOf, issueTicket, namesUnder, openStore: openAppStore }
-  const starting = startServerOn(host, options as unknown as AnyServerOptions)
-  return starting as Promise<AppServer<Extra, Rules>>
+  return startServerOn(host, options as unknown as AnyServerOptions)
 }

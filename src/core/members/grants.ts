@@ -10,7 +10,7 @@
  * the items that end in her name, so the key proves the author, and no value has to be read.
  */
 import { concatBytes, equalBytes, toMapKey } from '../bytes/bytes.ts'
-import { entryOfWrite, isLogEnding } from '../document-log.ts'
+import { entryOfWrite } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
@@ -31,10 +31,11 @@ export interface Grant {
 
 export type Right = 'read' | 'write'
 
-const [SLASH, COLON] = [0x2f, 0x3a]
+export const SLASH = 0x2f
+const COLON = 0x3a
 
 /** `:presence`, without the last colon. */
-const allRooms = roomKey(new Uint8Array()).subarray(0, -1)
+export const allRooms: Uint8Array = roomKey(new Uint8Array()).subarray(0, -1)
 
 export function grantsKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   return grantsOverKey(grants, key).some(
@@ -54,27 +55,6 @@ export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean
 function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
   const id = entryOfWrite(key)
   return id !== undefined && equalBytes(id.subarray(-ending.length), ending)
-}
-
-/** A room is opened by a grant for rooms, or by a grant that covers a key of the room's name. */
-export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
-  const isCovered = right === 'read' ? grantsKey(grants, right, room) : grantsAdding(grants, room)
-  return isCovered || grantsRoomKey(grants, right, roomKey(room))
-}
-
-/**
- * True if `key` is the key of a room that a grant for rooms opens. `:presence:hall` opens the room
- * `hall`, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all. The
- * cursors of the Yjs document `hall` count as the room `hall`.
- */
-function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
-  const opens = ({ prefix }: Grant): boolean =>
-    [key.length, allRooms.length].includes(prefix.length) ||
-    prefix.at(-1) === SLASH ||
-    isLogEnding(key.subarray(prefix.length))
-  return [...grantsOver(grants, key), ...exactGrantsOf(grants, key)].some(
-    grant => isForRooms(grant) && opens(grant) && grant[right]
-  )
 }
 
 /**
@@ -124,7 +104,7 @@ function grantsOverKey(grants: readonly Grant[], key: Uint8Array): readonly Gran
   )
 }
 
-function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
+export function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
   const { byKey } = indexOf(grants)
   return byKey.size === 0 ? [] : (byKey.get(toMapKey(key)) ?? [])
 }
@@ -133,7 +113,7 @@ function exactGrantsOf(grants: readonly Grant[], key: Uint8Array): readonly Gran
  * The grants whose prefix begins a path. It looks up each place where a prefix may end, so it costs
  * the same however many grants there are.
  */
-function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[] {
+export function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly Grant[] {
   const { byPrefix, lengths } = indexOf(grants)
   const name = toMapKey(path)
   const found: Grant[] = []

@@ -5,7 +5,8 @@
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { contextActorsMax, hintBatchMax, siblingsMax } from '../../core/limits.ts'
-import { grantsKey, grantsList, grantsRoom, type Grant } from '../../core/members/grants.ts'
+import { grantsKey, grantsList, type Grant } from '../../core/members/grants.ts'
+import { grantsRoom } from '../../core/members/room-grants.ts'
 import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../wire/messages.ts'
 import { isMintedBy } from '../../core/versions/client-dots.ts'
 

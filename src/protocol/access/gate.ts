@@ -13,11 +13,11 @@ import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
 import {
   grantsKey,
   grantsList,
-  grantsRoom,
   itemsMaxOf,
   type Grant,
   type Right
 } from '../../core/members/grants.ts'
+import { grantsRoom } from '../../core/members/room-grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import {

@@ -1,6 +1,6 @@
 /** The rules and helpers that the tests of teams share. */
 import { onTestFinished } from 'vitest'
-import { text, type Peer } from '../../../src/entry/nodejs.ts'
+import { isStoreError, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { defineTeams, type Team, type TeamRules, type Teams } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
 import { until, type Live } from '../../../src/support/live.ts'
@@ -48,8 +48,7 @@ export const without = <Given extends TeamRules>({ teams }: { teams: Teams<Given
 export const outcomeOf = (call: Promise<unknown>) =>
   call.then(
     () => 'done',
-    ({ code, details }: { code: string; details?: { refusal?: string } }) =>
-      details?.refusal ?? code
+    (error: unknown) => (isStoreError(error) ? (error.details['refusal'] ?? error.code) : error)
   )
 
 /** Ada has founded a team, and the others have joined it by links. */

@@ -133,7 +133,7 @@ describe('members', () => {
     const app = await started()
     const ben = await app.logIn('ben')
     const id = await app.teams.found('ada', 'Flat')
-    const tried: Promise<string>[] = []
+    const tried: Promise<unknown>[] = []
     ben.teams.live().subscribe(({ teams: [team] }) => {
       if (team?.can('edit', 'notes')) tried.push(outcomeOf(notesOf(ben, id).put('1', 'x')))
     })

@@ -26,7 +26,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'room-grant-opens-longer-names',
     breaks: 'a grant for a room opens other rooms',
-    file: 'core/members/grants.ts',
+    file: 'core/members/room-grants.ts',
     find: 'opens(grant) &&',
     replace: '(opens(grant) || key.length > 0) &&',
     foundBy: scope
