@@ -8,7 +8,7 @@ import { jsonDepthMax, valueBytesMax } from '../../core/limits.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { smallBytesMax, type Admission } from './accounts.ts'
 import { Refusal } from './failures.ts'
-import { faultsIn, placeOf, type JsonFault } from './json-faults.ts'
+import { faultsIn, placeOf, type JsonFault } from '../../support/json-faults.ts'
 
 export async function readBody(
   request: Request,

@@ -6,7 +6,7 @@
 import { jsonDepthMax } from '../../core/limits.ts'
 import type { Codec, CollectionOptions } from '../../store/api/collections.ts'
 import { textOf } from '../../support/text.ts'
-import { faultsIn } from './json-faults.ts'
+import { faultsIn } from '../../support/json-faults.ts'
 import { notShown } from './rows.ts'
 
 /**

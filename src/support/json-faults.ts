@@ -2,7 +2,7 @@
  * Finds in a text what `JSON.parse` would refuse or change. `JSON.parse` rounds numbers without a
  * word, and its errors differ between runtimes and often have no place.
  */
-import { jsonDepthMax } from '../../core/limits.ts'
+import { jsonDepthMax } from '../core/limits.ts'
 
 export type JsonFault = { readonly offset: number } & (
   | { readonly kind: 'syntax'; readonly why: string }
