@@ -103,6 +103,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'operating/wire-versions.ts',
     shows: 'servers go to a next wire version and back under load'
   },
+  'json-lines': {
+    script: 'operating/json-lines.ts',
+    shows: 'an import that is killed doubles nothing, and a large one takes little memory',
+    needsBuild: true
+  },
   feed: {
     script: 'feed/run.ts',
     shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'

@@ -131,7 +131,21 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'adapters/filesystem/filesystem-error.ts',
     'adapters/filesystem/make-folder.ts',
     'platforms/secret.ts',
-    'platforms/nodejs/'
+    'platforms/nodejs/',
+    // It edits entries with gets and puts of bytes, and reads teams and files out of backups.
+    'support/json-faults.ts',
+    'support/key-input.ts',
+    'support/same-data.ts',
+    'store/collections/formats.ts',
+    'store/collections/json-codec.ts',
+    'store/collections/data-types/actors.ts',
+    'store/collections/data-types/data-types.ts',
+    'store/collections/data-types/dot-store.ts',
+    'bindings/files/reference.ts',
+    'bindings/teams/ids.ts',
+    'bindings/teams/rules.ts',
+    'bindings/teams/stored.ts',
+    'bindings/yjs/editions.ts'
   ]
 }
 

@@ -8,6 +8,8 @@ import type { ParentMessage, Terminal } from '../../src/cli/terminal/terminal.ts
 
 export interface TestTerminalOptions {
   readonly stdin?: Uint8Array | string
+  /** What a person types at the terminal, in place of `stdin`. */
+  readonly typed?: string
   readonly isTerminal?: boolean
   readonly folder?: string
   readonly interrupted?: AbortSignal
@@ -30,8 +32,9 @@ export async function runCommand(
   const output: Uint8Array[] = []
   const notes: string[] = []
   const messages: ParentMessage[] = []
+  const input = options.stdin ?? options.typed
   const terminal: Terminal = {
-    stdin: once(typeof options.stdin === 'string' ? Buffer.from(options.stdin) : options.stdin),
+    stdin: once(typeof input === 'string' ? Buffer.from(input) : input),
     stdinIsTerminal: options.stdin === undefined,
     stdoutIsTerminal: options.isTerminal ?? false,
     stderrIsTerminal: options.isTerminal ?? false,

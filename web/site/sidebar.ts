@@ -58,6 +58,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Running servers', 'docs/operating/servers.md'],
     ['Networking', 'docs/operating/networking.md'],
     ['Membership', 'docs/operating/membership.md'],
+    ['Mending, undoing and moving data', 'docs/operating/mending-data.md'],
     ['Backups and recovery', 'docs/operating/recovery.md'],
     ['Monitoring', 'docs/operating/monitoring.md'],
     ['An app of 0.4.0', 'docs/operating/four-machines.md'],

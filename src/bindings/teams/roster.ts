@@ -11,7 +11,7 @@ import { hashOf } from './ids.ts'
 import { teamLimits } from './limits.ts'
 import type { TeamRefusal } from './refusals.ts'
 import type { CheckedRules } from './rules.ts'
-import type { MemberRow, StoredInvitation } from './stored.ts'
+import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
 
 export interface Roster {
   readonly format: 1
@@ -190,11 +190,17 @@ function brokenBound(
 
 /**
  * Rows are written only from agreed rosters. So a row with a higher version proves that a restore
- * has brought back an older roster, which must not give a removed member her place again.
+ * has brought back an older roster, which must not give a removed member her place again. The
+ * exception is `dynamesh undo`, which brings a deleted team back by writing newer rows.
  */
-export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow>[]): Roster {
+export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow & AboutRow>[]): Roster {
   const newer = rows.filter(({ value }) => value.version > roster.version)
-  if (newer.length === 0 || roster.isDeleted) return roster
+  if (newer.length === 0) return roster
+  if (roster.isDeleted) {
+    const { isDeleted: _isDeleted, ...rest } = roster
+    const name = newer.find(({ id }) => id === aboutId)?.value.name
+    return name === undefined ? roster : caughtUp({ ...rest, name, members: [] }, rows)
+  }
   const ids = new Set(newer.map(({ id }) => id))
   const members = [
     ...roster.members.filter(([user]) => !ids.has(hashOf(user))),

@@ -44,6 +44,7 @@ export type Membership = Required<TeamRow> & { readonly id: string }
 
 export const teamListName = '@team'
 export const userListName = '@teams-of'
+export const erasingListName = '@teams-erasing'
 export const aboutId = '@about'
 /** The version of this row of a user's list is her generation. */
 export const generationId = '@generation'
@@ -68,7 +69,7 @@ export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =
 
 /** The deleted teams whose lists and files are not erased yet. */
 export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
-  versioned(peer, '@teams-erasing')
+  versioned(peer, erasingListName)
 
 /** A user's teams in the order of joining, so that a new one never takes the place of an old one. */
 export function membershipsIn(rows: readonly Entry<TeamRow>[]): readonly Membership[] {

@@ -23,6 +23,7 @@ import type {
   MembershipChange
 } from '../../store/api/members.ts'
 import type { ChangesPage, RangePage } from '../../platforms/nodejs/control/list-pages.ts'
+import type { Durable, KeysPage, KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { RingTools } from '../../platforms/nodejs/control/ring-tools.ts'
 
 /** Which keys to list. */
@@ -52,6 +53,8 @@ export interface Access extends RingTools {
     context: Uint8Array | undefined,
     options: DeleteOptions
   ): Promise<DeleteResult>
+  getMany(keys: readonly Uint8Array[], options: GetOptions): AsyncIterable<KeysPage>
+  putMany(writes: readonly KeyWrite[], options: GetOptions): Promise<Durable>
   keys(range: KeyRange): AsyncIterable<KeyInfo>
   range(list: Uint8Array, range: ItemRange): AsyncIterable<RangePage>
   changes(list: Uint8Array, options: ChangesOptions): AsyncIterable<ChangesPage>

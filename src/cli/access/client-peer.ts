@@ -11,6 +11,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Access } from './access.ts'
 import { changesPages, rangePages } from '../../platforms/nodejs/control/list-pages.ts'
+import { getMany, putMany } from '../../platforms/nodejs/control/many-keys.ts'
 import { ringTools } from '../../platforms/nodejs/control/ring-tools.ts'
 import { entryOptions } from './secrets.ts'
 import { timerDelay } from './timer-delay.ts'
@@ -86,8 +87,10 @@ export async function joinedPeer(
 function peerAccess(peer: Peer, w: number): Access {
   const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>
     readOnceMet(peer, options, timeoutMs => peer.range(list, { ...options, timeoutMs }))
-  return {
+  const access: Access = {
     ...ringTools(peer),
+    getMany: (keys, options) => getMany(access, keys, options),
+    putMany: (writes, options) => putMany(access, writes, options),
     get: (key, options) =>
       readOnceMet(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
     range: (list, options) => rangePages({ range }, list, options),
@@ -106,6 +109,7 @@ function peerAccess(peer: Peer, w: number): Access {
     revoke: (name, signal) => peer.revoke(name, { signal }),
     close: () => leave(peer)
   }
+  return access
 }
 
 /**

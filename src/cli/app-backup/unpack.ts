@@ -79,7 +79,7 @@ export async function mustBeEmpty(folder: string): Promise<void> {
   if (found.length === 0) return
   throw new StoreError(
     'ERR_CONFIG',
-    `The backup of an app is restored into an empty folder, but ${folder} has ${found.slice(0, 3).join(', ')}. Stop the app and move that folder away, or name a new one with --data. Nothing was changed.`
+    `The backup of an app is restored into an empty folder, but ${folder} has ${found.slice(0, 3).join(', ')}. Stop the app and move that folder away, or name a new one with --data. To bring back only some data while the app runs, use \`dynamesh undo\`. Nothing was changed.`
   )
 }
 
@@ -132,7 +132,7 @@ async function handOver(draft: string, folder: string): Promise<void> {
 }
 
 /** Its files. Somebody may have unpacked it and packed it again, as by `tar -cf FILE .`. */
-async function* entriesOf(file: string, terminal: Terminal): AsyncGenerator<ParsedTarEntry> {
+export async function* entriesOf(file: string, terminal: Terminal): AsyncGenerator<ParsedTarEntry> {
   const archive = Readable.toWeb(Readable.from(bytesOf(file))) as ReadableStream<Uint8Array>
   for await (const entry of archive.pipeThrough(createTarDecoder({ strict: true }))) {
     if (terminal.interrupted.aborted)
@@ -149,13 +149,13 @@ async function* entriesOf(file: string, terminal: Terminal): AsyncGenerator<Pars
   }
 }
 
-const noAppError = (file: string): StoreError =>
+export const noAppError = (file: string): StoreError =>
   new StoreError(
     'ERR_BACKUP_CORRUPT',
     `${file} is no archive of "dynamesh backup", which has ${appNames.label} at its top and no folder "${appNames.store}". If it is a copy of the folder of a stopped app, unpack it with tar. Nothing was changed.`
   )
 
-const damaged = (file: string, why: string): StoreError =>
+export const damaged = (file: string, why: string): StoreError =>
   new StoreError(
     'ERR_BACKUP_CORRUPT',
     `${file} is damaged or cut short: ${why}. Use another copy. Nothing was changed.`

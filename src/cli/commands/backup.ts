@@ -1,9 +1,6 @@
 /** `dynamesh backup`: saves what a running peer holds to a file. */
-import { randomUUID } from 'node:crypto'
-import { open, rename, rm } from 'node:fs/promises'
-import { dirname, sep } from 'node:path'
+import { sep } from 'node:path'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { readLabel } from '../../platforms/nodejs/app/layout.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
 import { appSummaryText, type AppSummary } from '../app-backup/summary.ts'
@@ -13,7 +10,8 @@ import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText, type BackupSummary } from '../report/backup-summary.ts'
 import { printableJson } from '../../support/escape.ts'
-import { namedPath, reason } from '../terminal/named-file.ts'
+import { namedPath } from '../terminal/named-file.ts'
+import { save, type Copy, type Write } from '../terminal/saved-file.ts'
 
 export const backupCommand: Command = {
   name: 'backup',
@@ -67,29 +65,6 @@ export const backupCommand: Command = {
   }
 }
 
-type Write = (chunk: Uint8Array) => Promise<void>
-/** Passes the peer's backup to `write`, and checks it on the way. */
-type Copy<Summary> = (write: Write) => Promise<Summary>
-
-async function save<Summary>(file: string, copy: Copy<Summary>): Promise<Summary> {
-  const partial = `${file}.${randomUUID()}.partial`
-  try {
-    await using handle = await open(partial, 'wx', 0o600)
-    const summary = await copy(chunk =>
-      handle.appendFile(chunk).catch((error: unknown) => failed(file, error))
-    )
-    await syncFile(handle)
-    await handle.close()
-    await rename(partial, file)
-    // Without this, a power cut could bring back the file that was replaced, or none.
-    await syncFolder(dirname(file))
-    return summary
-  } catch (error) {
-    await rm(partial).catch(() => undefined)
-    return failed(file, error)
-  }
-}
-
 async function* written(
   chunks: AsyncIterable<Uint8Array>,
   write: Write
@@ -110,10 +85,4 @@ function unread(error: unknown): never {
     : new StoreError('ERR_IO', 'The backup is incomplete: standard output was closed.', {
         cause: error
       })
-}
-
-function failed(file: string, error: unknown): never {
-  throw isStoreError(error)
-    ? error
-    : new StoreError('ERR_IO', `${file} cannot be written: ${reason(error)}.`, { cause: error })
 }

@@ -1,9 +1,14 @@
-/** `dynamesh put`: stores bytes under a key. See `write-context.ts` for what it supersedes. */
+/**
+ * `dynamesh put`: stores bytes under a key, or edits an entry. See `write-context.ts` for what bytes
+ * supersede.
+ */
 import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { counted } from '../../core/text/counted.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
-import { readableValues } from '../../store/operations/readable-values.ts'
+import { putEntry } from '../entries/put-entry.ts'
+import { mustNotWreck } from '../entries/wrecking.ts'
+import { modelFlags, modelOf } from '../model/load-model.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
@@ -19,12 +24,12 @@ import { notDurable } from '../report/not-durable.ts'
 
 export const putCommand: Command = {
   name: 'put',
-  summary: 'Store a value under a key.',
+  summary: 'Store a value under a key, or edit an entry.',
   description: [
     'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. A value may be empty.',
     'Supersedes the value that the key has now. If the key has several concurrent values (siblings), nothing is written and the exit code is 2: look at them with `dynamesh get`, then write the merged value with --resolve. A value that somebody else writes at the same moment is not lost; it becomes a sibling.',
-    'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Neither reads first, so both work when too few peers answer a read.',
-    "It cannot edit a collection's entry: the JSON that `dynamesh get` shows is not what is stored. Use the collection for that, in a program or over HTTP.",
+    'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Both work when too few peers answer a read.',
+    "With --model, the value of a collection's entry is JSON, and the fields that it names are edited as the app would edit them. Without a model, bytes that the app could not read are refused, unless --raw says that they are meant.",
     keyHelp
   ],
   arguments: [
@@ -38,6 +43,11 @@ export const putCommand: Command = {
       kind: 'switch',
       help: 'Supersede nothing: the value stands beside those that the key has.'
     },
+    raw: {
+      kind: 'switch',
+      help: "Write the bytes as they are, also where the app expects a collection's entry."
+    },
+    ...modelFlags,
     ...keyFlags,
     ...writeFlags,
     ...accessFlags,
@@ -46,6 +56,10 @@ export const putCommand: Command = {
   examples: [
     ['dynamesh put hello --value world', 'a short text'],
     ['dynamesh put photo photo.jpg', 'a file, byte for byte'],
+    [
+      `dynamesh put '["expenses","paint"]' --value '{"euros":80}' --model model.ts`,
+      'one field of an entry'
+    ],
     ['tar c notes | dynamesh put notes', 'standard input'],
     ['dynamesh put cart:42 merged.json --resolve', 'one value instead of several siblings'],
     [
@@ -57,10 +71,13 @@ export const putCommand: Command = {
     const key = keyArgument(invocation)
     checkModes(invocation)
     const value = await readValue(invocation, terminal)
-    const result = await withAccess(invocation, terminal, access =>
-      write(invocation, terminal, access, key, value)
-    )
-    await report(invocation, terminal, key, value, result)
+    const model = invocation.switch('raw') ? undefined : await modelOf(invocation, terminal)
+    await withAccess(invocation, terminal, async access => {
+      const putting = { invocation, terminal, access, key, value }
+      if (model !== undefined && (await putEntry(putting, model))) return
+      const result = await write(invocation, terminal, access, key, value)
+      await report(invocation, terminal, key, value, result)
+    })
     return exitCode.ok
   }
 }
@@ -74,19 +91,10 @@ async function write(
 ): Promise<PutResult> {
   const isSibling = invocation.switch('add-sibling')
   const known = isSibling ? undefined : await writeContext(invocation, terminal, access, key)
+  if (!invocation.switch('raw')) await mustNotWreck(access, key, value, known?.read, terminal)
   if (terminal.interrupted.aborted)
     throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')
-  const result = await access.put(key, known?.context, value, putOptions(invocation, terminal))
-  const [replaced] = readableValues(known?.read?.values ?? [])
-  if (replaced?.kind === 'entry' && readableValues([value])[0]?.kind !== 'entry')
-    terminal.note(noEntryNote(replaced.value))
-  return result
-}
-
-/** `get` shows an entry as JSON, so it is tempting to put edited JSON back. */
-function noEntryNote(replaced: unknown): string {
-  const advice = 'Write the entry with `put` of its collection, in a program or over HTTP.'
-  return `warning: this key held an entry of a collection, which cannot read these bytes. ${advice} It was ${printableJson(replaced)}`
+  return access.put(key, known?.context, value, putOptions(invocation, terminal))
 }
 
 function checkModes(invocation: Invocation): void {

@@ -1,6 +1,6 @@
 /** `dynamesh restore`: merges a backup into the cluster of a running peer. */
-import { stat } from 'node:fs/promises'
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { counted } from '../../core/text/counted.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
 import { appSummaryText } from '../app-backup/summary.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -10,18 +10,16 @@ import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../report/backup-summary.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { printableJson } from '../../support/escape.ts'
-import { bytesOf } from '../terminal/backup-file.ts'
+import { bytesOf, isOfApp } from '../terminal/backup-file.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-
-/** Where the first header of a tar archive says "ustar". */
-const tarMarkAt = 257
+import { countKeptOut } from '../undo/kept-out.ts'
 
 export const restoreCommand: Command = {
   name: 'restore',
   summary: 'Merge a backup into a running cluster, or unpack that of an app.',
   description: [
-    'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing.',
+    'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing. It says how many values those have kept out, which `dynamesh undo` brings back.',
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
     'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.'
@@ -70,31 +68,25 @@ export const restoreCommand: Command = {
       .import(chunks, stale)
       .catch(inFlags)
       .finally(() => terminal.redraw(''))
-    const result = { ...summary, ...merged }
+    const onlyUnsent = stale === 'skip' && merged.skipped > 0
+    const keptOut = await countKeptOut(access, file, onlyUnsent, terminal)
+    const result = { ...summary, ...merged, keptOut: keptOut ?? null }
     if (result.skipped > 0 && !isJson)
       terminal.note(`stale copies left out: ${result.skipped}; --stale restore takes them too`)
     await terminal.print(
       isJson ? printableJson({ file, ...result }) : summaryText('restored', file, result)
     )
+    if (keptOut !== 0 && !isJson) terminal.note(keptOutText(keptOut, name))
     return exitCode.ok
   }
 }
 
-/** The backup of an app is a tar archive. A pipe cannot be looked at and then read. */
-async function isOfApp(file: string): Promise<boolean> {
-  try {
-    if (!(await stat(file)).isFile()) return false
-    let start = Buffer.alloc(0)
-    for await (const chunk of bytesOf(file)) {
-      start = Buffer.concat([start, chunk])
-      if (start.length >= 2 * tarMarkAt) break
-    }
-    // A peer's backup begins with its name, and may have any text after it.
-    return start.indexOf('ustar', tarMarkAt) === tarMarkAt && start.indexOf('dynamesh backup') !== 0
-  } catch {
-    // The check of a peer's backup says what is wrong with the file.
-  }
-  return false
+function keptOutText(count: number | undefined, name: string): string {
+  const fact =
+    count === undefined
+      ? 'Later writes or deletes may have kept values out; too few peers answer to count them'
+      : `Later writes or deletes have kept out ${counted(count, 'value')} of the backup`
+  return `${fact}. To bring a list back as it was: dynamesh undo ${name} --list LIST`
 }
 
 async function restoreApp(

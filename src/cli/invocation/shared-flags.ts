@@ -108,7 +108,7 @@ export const writeFlags: Flags = {
   context: {
     kind: 'text',
     value: 'TOKEN',
-    help: 'Supersede exactly what the get that printed this context had read; nothing is read first.'
+    help: 'Supersede exactly what the get that printed this context had read.'
   },
   'context-file': {
     kind: 'text',

@@ -3,6 +3,7 @@
  * `(peer, board) => peer.collection('cards', { of: card }).in(board)` is called with a stand-in for
  * the peer, which notes what it is asked for, and can neither read nor write.
  */
+import { checkedRules, type CheckedRules, type TeamRules } from '../../bindings/teams/rules.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 
 /** A collection, or some of its groups, with the options that the app opens it with. */
@@ -26,6 +27,17 @@ export function declarationsIn(exports: object): readonly Declaration[] {
       isOptions(options) ? { source, parts: [name], options } : []
     )
   })
+}
+
+/** The result of `defineTeams`, under any name. */
+export function rulesIn(exports: object): CheckedRules | undefined {
+  for (const value of Object.values(exports))
+    try {
+      if ('roles' in Object(value)) return checkedRules(value as TeamRules)
+    } catch {
+      // It is something else that has roles.
+    }
+  return undefined
 }
 
 type Opener = (peer: unknown, ...others: readonly string[]) => unknown

@@ -6,7 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { Flags, Invocation } from '../invocation/command.ts'
 import { namedPath, reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { declarationsIn } from './declarations.ts'
+import { declarationsIn, rulesIn } from './declarations.ts'
 import { Model } from './model.ts'
 
 export const modelFlags: Flags = {
@@ -24,8 +24,9 @@ export async function modelOf(
 ): Promise<Model | undefined> {
   const file = invocation.text('model') ?? (terminal.environment['DYNAMESH_MODEL'] || undefined)
   if (file === undefined) return undefined
-  const declarations = declarationsIn(await exportsOf(namedPath(terminal, file), file))
-  if (declarations.length > 0) return new Model(file, declarations)
+  const exports = await exportsOf(namedPath(terminal, file), file)
+  const declarations = declarationsIn(exports)
+  if (declarations.length > 0) return new Model(file, declarations, rulesIn(exports))
   throw new StoreError(
     'ERR_CONFIG',
     `${file} opens no collection. It should export functions like: export const tasksOf = peer => peer.collection('tasks', { of: task }).`

@@ -1,4 +1,5 @@
 /** An app's model: which type the entries of each list have. */
+import type { CheckedRules } from '../../bindings/teams/rules.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -6,10 +7,15 @@ import { anyText, type Declaration } from './declarations.ts'
 import { listOfParts, partsOfList } from './list-name.ts'
 
 export class Model {
+  /** Both are `undefined` unless the module exports the rules of `defineTeams`. */
+  readonly teamCollections: readonly string[] | undefined
+  readonly privateCollections: readonly string[] | undefined
   readonly #file: string
   readonly #declarations: readonly Declaration[]
 
-  constructor(file: string, declarations: readonly Declaration[]) {
+  constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
+    this.teamCollections = rules && [...rules.teamCollections]
+    this.privateCollections = rules && [...rules.private.keys()]
     this.#file = file
     this.#declarations = declarations
   }

@@ -1,9 +1,11 @@
 /** Reads the file of a backup, which may be compressed with gzip. */
-import { open } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 
 const gzipStart = Uint8Array.of(0x1f, 0x8b)
+/** Where the first header of a tar archive says "ustar". */
+const tarMarkAt = 257
 
 export async function* bytesOf(
   file: string,
@@ -22,4 +24,21 @@ export async function* bytesOf(
     tell?.(chunk.length)
     yield chunk
   }
+}
+
+/** The backup of an app is a tar archive. A pipe cannot be looked at and then read. */
+export async function isOfApp(file: string): Promise<boolean> {
+  try {
+    if (!(await stat(file)).isFile()) return false
+    let start = Buffer.alloc(0)
+    for await (const chunk of bytesOf(file)) {
+      start = Buffer.concat([start, chunk])
+      if (start.length >= 2 * tarMarkAt) break
+    }
+    // A peer's backup begins with its name, and may have any text after it.
+    return start.indexOf('ustar', tarMarkAt) === tarMarkAt && start.indexOf('dynamesh backup') !== 0
+  } catch {
+    // The check of a peer's backup says what is wrong with the file.
+  }
+  return false
 }

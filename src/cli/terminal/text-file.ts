@@ -31,6 +31,11 @@ export async function readTextFile(
   const bytes = await readNamedFile(terminal, file, bytesMax)
   if (bytes.length > bytesMax)
     throw new StoreError(code, `${file} has more than ${bytesMax} bytes. Is it the right file?`)
+  return textIn(bytes, file, code)
+}
+
+/** Throws `code` for bytes that are no text. */
+export function textIn(bytes: Uint8Array, file: string, code: ErrorCode): TextFile {
   const marked = markedEncoding(bytes)
   const encoding = marked ?? guessedEncoding(bytes)
   const text = decoded(bytes, encoding)
@@ -43,6 +48,10 @@ export async function readTextFile(
     )
   return { text, isGuessed: marked === undefined && encoding !== 'utf-8' }
 }
+
+/** The encoding of a file that begins with these bytes. */
+export const encodingOf = (start: Uint8Array): Encoding =>
+  markedEncoding(start) ?? guessedEncoding(start)
 
 function markedEncoding([first, second]: Uint8Array): Encoding | undefined {
   if (first === 0xff && second === 0xfe) return 'utf-16le'

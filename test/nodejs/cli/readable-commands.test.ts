@@ -72,17 +72,6 @@ describe('get', () => {
   })
 })
 
-test('put warns when it replaces an entry with bytes that its collection cannot read, and shows what was there', async () => {
-  const { peer, run } = await running()
-  const [stored = ''] = (await peer.get(['todos', 'milk'])).texts
-  expect((await run(['put', milk, '--value', stored])).stderr).not.toContain('warning')
-  const edited = await run(['put', milk, '--value', '{"likes":3,"title":"Milk"}'])
-  expect([edited.code, edited.stderr]).toEqual([
-    0,
-    expect.stringMatching(/warning: .* It was \{"likes":2,"title":"Milk"\}/)
-  ])
-})
-
 describe('list', () => {
   test('prints each kind of value, on this machine and over the network', async () => {
     const { peer, run } = await running()

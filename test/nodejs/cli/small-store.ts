@@ -51,6 +51,7 @@ export class SmallStore {
 
   readonly peer: ControlledPeer = {
     top: () => assert.fail('top needs a real peer'),
+    lists: () => assert.fail('lists needs a real peer'),
     range: () => assert.fail('range needs a real peer'),
     changes: () => assert.fail('changes needs a real peer'),
     repair: () => assert.fail('repair needs a real peer'),

@@ -37,7 +37,14 @@ const answerBytesMax: number = 4 + headBytesMax + readBytesMax
  */
 export const silenceMsDefault: number = 60_000
 /** Operations that may have taken effect even if no answer came. */
-const CHANGES: ReadonlySet<string> = new Set(['put', 'delete', 'evict', 'revoke', 'expireTickets'])
+const CHANGES: ReadonlySet<string> = new Set([
+  'put',
+  'putMany',
+  'delete',
+  'evict',
+  'revoke',
+  'expireTickets'
+])
 /** Longest line of a list: more than the largest item takes in base64. */
 const lineCharactersMax: number = 2 * answerBytesMax
 

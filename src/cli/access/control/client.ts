@@ -10,7 +10,8 @@ import type { ImportResult } from '../../../entry/public.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/api/members.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
 import type { RepairProgress } from '../../../store/operations/range-repair.ts'
-import type { TopReport } from '../../../platforms/nodejs/control/ring-tools.ts'
+import { encodeWrites } from '../../../platforms/nodejs/control/many-keys.ts'
+import type { ListNames, TopReport } from '../../../platforms/nodejs/control/ring-tools.ts'
 import { call, callLines, download, upload, silenceMsDefault, type ControlSocket } from './call.ts'
 import { findEndpoint } from '../../../platforms/nodejs/control/endpoint.ts'
 import { pagesIn } from '../../../platforms/nodejs/control/list-lines.ts'
@@ -57,6 +58,24 @@ export async function controlClient(
           await call(socket, 'delete', requestHead(key, context, options), noBytes, options.signal)
         )
       ),
+    getMany: (keys, { signal, ...options }) =>
+      pagesIn(
+        callLines(
+          socket,
+          'getMany',
+          { ...options, keys: keys.map(key => toBase64Url(key)) },
+          signal
+        )
+      ),
+    putMany: async (all, { signal, ...options }) => {
+      let durable = true
+      for (const [writes, values] of encodeWrites(all)) {
+        const answer = parse(await call(socket, 'putMany', { ...options, writes }, values, signal))
+        durable &&= answer['durable'] === true
+      }
+      return { durable }
+    },
+    lists: async after => (await ask('lists', { after })) as ListNames,
     keys: range => listKeys(socket, range, over),
     range: (list, { from, to, ...options }) => {
       const bounds = { from: from && toBase64Url(from), to: to && toBase64Url(to) }

@@ -1,15 +1,16 @@
 /**
- * `top` and `repair` through a peer of this process. Their results are JSON, so they pass the
+ * `top`, `repair` and the names of lists through a peer of this process. Their results are JSON, so they pass the
  * control socket as they are.
  */
 import { decodeUtf8 } from '../../../core/bytes/codec.ts'
-import { concatBytes } from '../../../core/bytes/bytes.ts'
+import { concatBytes, fromHex, toHex } from '../../../core/bytes/bytes.ts'
 import { partsOf } from '../../../core/ring/two-part-key.ts'
 import {
   repairRange,
   type PartitionRange,
   type RepairProgress
 } from '../../../store/operations/range-repair.ts'
+import { storedNames } from '../../../store/operations/stored-names.ts'
 import { topKeys, type TopKeys, type TopOptions } from '../../../store/operations/top-keys.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { keyText, printableJson } from '../../../support/escape.ts'
@@ -37,13 +38,30 @@ export interface TopReport extends Omit<
   }[]
 }
 
+/** A page of the cluster's lists, as `storedNames` gives it. Names that are no text are left out. */
+export interface ListNames {
+  readonly names: readonly string[]
+  readonly next: string | undefined
+  readonly isWhole: boolean
+}
+
 export interface RingTools {
+  lists(after: string | undefined, signal: AbortSignal): Promise<ListNames>
   top(options: TopOptions, signal: AbortSignal): Promise<TopReport>
   repair(range: PartitionRange, signal: AbortSignal): AsyncIterable<RepairProgress>
 }
 
 export function ringTools(peer: Peer): RingTools {
   return {
+    lists: async (after, signal) => {
+      const start = after === undefined ? undefined : fromHex(after)
+      const { names, next, isWhole } = await storedNames(peer, 'lists', start, signal)
+      return {
+        names: names.flatMap(name => decodeUtf8(name) ?? []),
+        next: next && toHex(next),
+        isWhole
+      }
+    },
     top: async (options, signal) => {
       const { hottest, largest, conflicting, clients, ...coverage } = await topKeys(
         peer,

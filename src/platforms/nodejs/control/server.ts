@@ -20,6 +20,7 @@ import type { RingTools } from './ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
 import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
 import { pageLines } from './list-lines.ts'
+import { decodeWrites, getMany, putMany } from './many-keys.ts'
 import {
   bytesField,
   encodeGetResult,
@@ -40,6 +41,8 @@ const connectionsMax = 256
 const tellEveryMs = 250
 /** The last line of a list that is complete. */
 const lastLine = '{"end":true}\n'
+/** A write for each item of a page would take longer than reading it. */
+const charactersPerWrite = 65_536
 const requestBytesMax = 4 + headBytesMax + valueBytesMax
 
 /** A running control endpoint. */
@@ -87,7 +90,10 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
     sendJson(
       response,
       plainResult(
-        await peer.put(keyOf(head), bytesField(head, 'context'), bytes, optionsOf(head, signal))
+        await peer.put(keyOf(head), bytesField(head, 'context'), bytes, {
+          ...optionsOf(head, signal),
+          ...('expiresAt' in head && { expiresAt: numberField(head, 'expiresAt') })
+        })
       )
     ),
   delete: async ({ peer, head, signal, response }) =>
@@ -97,6 +103,14 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
         await peer.delete(keyOf(head), bytesField(head, 'context'), optionsOf(head, signal))
       )
     ),
+  getMany: call => {
+    const keys = (call.head['keys'] as readonly string[]).map(key => keyOf({ key }))
+    return streamPages(call, getMany(call.peer, keys, optionsOf(call.head, call.signal)))
+  },
+  putMany: async ({ peer, head, bytes, signal, response }) =>
+    sendJson(response, await putMany(peer, decodeWrites(head, bytes), optionsOf(head, signal))),
+  lists: async ({ peer, head, signal, response }) =>
+    sendJson(response, await peer.lists(textField(head, 'after'), signal)),
   keys: streamKeys,
   range: streamRange,
   changes: streamChanges,
@@ -295,8 +309,13 @@ async function streamPages(
 ): Promise<void> {
   try {
     for await (const { items, ...rest } of pages) {
-      for (const line of pageLines(items, rest))
-        if (!response.write(line)) await drained(response, signal)
+      let text = ''
+      for (const line of pageLines(items, rest)) {
+        if ((text += line).length < charactersPerWrite) continue
+        if (!response.write(text)) await drained(response, signal)
+        text = ''
+      }
+      if (!response.write(text)) await drained(response, signal)
       if (signal.aborted) return
     }
     response.end(lastLine)

@@ -1,0 +1,174 @@
+/** `dynamesh undo`: brings some data back to what a backup has, by new writes. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { compareBytes, equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { documentOf } from '../../core/document-log.ts'
+import { StoreError } from '../../core/errors.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { appNames, readLabel } from '../../platforms/nodejs/app/layout.ts'
+import { keyText, printableJson } from '../../support/escape.ts'
+import { dataFolder, withAccess } from '../access/open-access.ts'
+import { bulkFlags, bulkOptions } from '../entries/current-items.ts'
+import { KeyFormats } from '../entries/key-formats.ts'
+import { isSelected, selectionFlags, selectionOf, someKeyOf } from '../entries/selection.ts'
+import type { Selection } from '../entries/selection.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command, Invocation } from '../invocation/command.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { modelFlags, modelOf } from '../model/load-model.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { notDurable } from '../report/not-durable.ts'
+import { typedKey } from '../requests/request-options.ts'
+import { confirm, confirmFlags } from '../terminal/confirm.ts'
+import { namedPath } from '../terminal/named-file.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { applyPlan } from '../undo/apply.ts'
+import { LostFiles } from '../undo/lost-files.ts'
+import { planJson, planText } from '../undo/plan-text.ts'
+import { planUndo, type Planning } from '../undo/plan.ts'
+import { listOf, SavedData, type Wanted } from '../undo/saved-data.ts'
+
+export const undoCommand: Command = {
+  name: 'undo',
+  summary: 'Bring an entry, a list or a team back to what a backup has.',
+  description: [
+    'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
+    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone.',
+    'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
+    'A file that such an entry names comes back too, from the archive or from --saved-uploads.'
+  ],
+  arguments: [{ name: 'FILE', required: true, repeated: true }],
+  flags: {
+    key: { kind: 'text', value: 'KEY', help: `One entry, as '["tasks","milk"]', or a plain key.` },
+    ...selectionFlags,
+    from: { kind: 'text', value: 'ID', help: 'Only ID and those after it.' },
+    to: { kind: 'text', value: 'ID', help: 'Only those before ID.' },
+    'only-deleted': {
+      kind: 'switch',
+      help: 'Bring back what was deleted, and leave all entries that exist as they are.'
+    },
+    'dry-run': { kind: 'switch', help: 'Show all that would change, and change nothing.' },
+    ...confirmFlags,
+    uploads: {
+      kind: 'text',
+      value: 'FOLDER',
+      help: "The folder of the users' files. Default: that of the app in --data."
+    },
+    'saved-uploads': {
+      kind: 'text',
+      value: 'FOLDER',
+      help: 'A copy of that folder, for a backup that has no files.'
+    },
+    ...modelFlags,
+    ...bulkFlags,
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh undo night.tar.gz --list tasks --only-deleted --data data', 'deleted tasks'],
+    [`dynamesh undo night.tar.gz --key '["tasks","milk"]' --data data`, 'one entry'],
+    ['dynamesh undo first.backup second.backup --collection orders --dry-run', 'in a ring']
+  ],
+  run: async (invocation, terminal) => {
+    const model = await modelOf(invocation, terminal)
+    const target = targetOf(invocation, selectionOf(invocation, model))
+    await withAccess(invocation, terminal, async access => {
+      const { cluster } = await access.status()
+      const saved = new SavedData({ ...target, cluster }, terminal)
+      for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
+      mustHave(saved, target)
+      const files = new LostFiles({
+        uploads:
+          folderOf(invocation, terminal, 'uploads') ?? (await uploadsOf(invocation, terminal)),
+        savedUploads: folderOf(invocation, terminal, 'saved-uploads'),
+        archived: saved.uploads
+      })
+      const [options, onlyDeleted] = [
+        bulkOptions(invocation, terminal),
+        invocation.switch('only-deleted')
+      ]
+      const formats = new KeyFormats(model, cluster)
+      const planning = { ...target, access, options, terminal, formats, saved, files }
+      await undo(invocation, { ...planning, onlyDeleted })
+    })
+    return exitCode.ok
+  }
+}
+
+async function undo(invocation: Invocation, planning: Planning): Promise<void> {
+  const { access, terminal, files, options } = planning
+  const [isJson, isDry] = [invocation.switch('json'), invocation.switch('dry-run')]
+  const plan = await planUndo(planning).finally(() => terminal.redraw(''))
+  const isDue = !isDry && (plan.changes.length + files.coming.size > 0 || plan.team !== undefined)
+  if (!isJson) await terminal.print(planText(plan, planning, isDry))
+  if (isDue) {
+    if (isJson && terminal.stdinIsTerminal && !invocation.switch('yes'))
+      terminal.note(planText(plan, planning, false))
+    await confirm(invocation, terminal, 'Make these changes?')
+    const { durable } = await applyPlan(plan, files, access, options, terminal)
+    if (!isJson) await terminal.print('done')
+    if (!durable) terminal.note(notDurable)
+  }
+  if (isJson) await terminal.print(printableJson({ done: !isDry, ...planJson(plan, planning) }))
+}
+
+type Target = Omit<Wanted, 'cluster'> & Pick<Planning, 'key'> & { readonly text: string }
+
+function targetOf(invocation: Invocation, selection: Selection | undefined): Target {
+  const [key, from, to] = ['key', 'from', 'to'].map(flag =>
+    invocation.has(flag) ? typedKey(invocation.text(flag) ?? '', `--${flag}`) : undefined
+  )
+  if (key !== undefined && (selection ?? from ?? to) === undefined)
+    return {
+      key,
+      team: undefined,
+      text: keyText(key),
+      hasKey: other => equalBytes(documentOf(other) ?? other, key),
+      hasList: list => list === listOf(key)
+    }
+  if (key !== undefined || selection === undefined)
+    throw usageError(
+      'Say what to bring back, with one of --key, --list, --collection, --team and --user.'
+    )
+  const isWithin = (id: Uint8Array = new Uint8Array()): boolean =>
+    (from === undefined || compareBytes(id, from) >= 0) &&
+    (to === undefined || compareBytes(id, to) < 0)
+  return {
+    key: undefined,
+    team: selection.team,
+    text: selection.text,
+    hasKey: other =>
+      isSelected(selection, other) && isWithin(partsOf(documentOf(other) ?? other)?.[1]),
+    hasList: list => documentOf(someKeyOf(list)) === undefined && selection.has(list)
+  }
+}
+
+/** A wrong name or the wrong server's backup must not look like "all of it was added since". */
+function mustHave(
+  { records, wholeLists, teamsOfThatName }: SavedData,
+  { key, text }: Target
+): void {
+  if (wholeLists.size > 0 || (key === undefined ? records.size > 0 : records.has(toMapKey(key))))
+    return
+  const advice =
+    teamsOfThatName.size > 0
+      ? `The teams of that name have the ids ${[...teamsOfThatName].join(', ')}`
+      : 'Check the name, and in a ring give the backups of all servers'
+  throw new StoreError(
+    'ERR_NOT_FOUND',
+    `The backup has nothing of ${text}. ${advice}. Nothing was changed.`
+  )
+}
+
+function folderOf(invocation: Invocation, terminal: Terminal, flag: string): string | undefined {
+  const name = invocation.text(flag)
+  const folder = name === undefined ? undefined : namedPath(terminal, name)
+  if (folder === undefined || existsSync(folder)) return folder
+  throw usageError(`--${flag} names ${folder}, which does not exist.`)
+}
+
+async function uploadsOf(invocation: Invocation, terminal: Terminal): Promise<string | undefined> {
+  if (invocation.has('join')) return undefined
+  const folder = dataFolder(invocation, terminal)
+  return (await readLabel(folder)) && join(folder, appNames.uploads)
+}

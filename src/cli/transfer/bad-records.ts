@@ -1,0 +1,66 @@
+/** Collects what is wrong with a file, so that one run names several mistakes. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { RecordText } from './record-texts.ts'
+
+type Place = Omit<RecordText, 'text'>
+
+const problemsMax = 10
+
+export class BadRecords {
+  readonly #file: string
+  readonly #problems: (Place & { readonly why: string })[] = []
+
+  constructor(file: string) {
+    this.#file = file
+  }
+
+  get isEmpty(): boolean {
+    return this.#problems.length === 0
+  }
+
+  get isFull(): boolean {
+    return this.#problems.length >= problemsMax
+  }
+
+  add({ line, column }: Place, why: string): void {
+    this.#problems.push({ line, column, why: why.replace(/\.$/, '') })
+  }
+
+  /** `undefined` if the record is bad. The app's codec or schema may throw anything for it. */
+  attempt<Result>(record: RecordText, work: () => Result): Result | undefined {
+    try {
+      return work()
+    } catch (error) {
+      const offset = isStoreError(error) ? error.details['offset'] : undefined
+      this.add(
+        typeof offset === 'number' ? placeIn(record, offset) : record,
+        error instanceof Error ? error.message : String(error)
+      )
+      return undefined
+    }
+  }
+
+  error(ending: string): StoreError {
+    const problems = this.#problems
+      .toSorted((one, other) => one.line - other.line || one.column - other.column)
+      .slice(0, problemsMax)
+    const lines = problems.map(
+      ({ line, column, why }) => `line ${line}${column > 1 ? `, column ${column}` : ''}: ${why}`
+    )
+    const more = this.isFull ? ' There may be more.' : ''
+    return new StoreError(
+      'ERR_VALUE_TYPE',
+      `${this.#file}, ${lines.join('. And ')}.${more} ${ending}`,
+      { details: { problems } }
+    )
+  }
+}
+
+/** A line without its closing brace runs into the next record, but is the one to mend. */
+function placeIn(record: RecordText, offset: number): Place {
+  const before = record.text.slice(0, offset)
+  const isAfterEnd = (record.text[offset] ?? '{') === '{'
+  const lines = (isAfterEnd ? before.trimEnd() : before).split(/\r\n?|\n/)
+  const column = (lines.at(-1) ?? '').length + (lines.length === 1 ? record.column : 1)
+  return { line: record.line + lines.length - 1, column }
+}

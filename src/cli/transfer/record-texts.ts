@@ -1,0 +1,116 @@
+/**
+ * Cuts a file into the texts of its records, without holding more than one. The records may be
+ * lines, the elements of an array, or objects of several lines each, as `jq` prints them.
+ */
+import { StoreError } from '../../core/errors.ts'
+import { valueBytesMax } from '../../core/limits.ts'
+import { encodingOf } from '../terminal/text-file.ts'
+
+export interface RecordText {
+  readonly text: string
+  /** Where it begins. Both count from 1. */
+  readonly line: number
+  readonly column: number
+}
+
+/** A key may have several values, and JSON may spend six characters on a byte. */
+const recordCharactersMax = 32 * valueBytesMax
+const [tab, lineFeed, carriageReturn, space, quote, comma, backslash] = [9, 10, 13, 32, 34, 44, 92]
+const [arrayStart, arrayEnd, objectStart, objectEnd, byteOrderMark] = [91, 93, 123, 125, 0xfeff]
+
+/** Throws `ERR_VALUE_MALFORMED` where no further record can be found. */
+export async function* recordTexts(
+  chunks: AsyncIterable<Uint8Array>
+): AsyncGenerator<RecordText, void> {
+  const cutter = new Cutter()
+  let decoder: TextDecoder | undefined
+  for await (const chunk of chunks) {
+    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true })
+    yield* decoded(cutter, decoder, chunk)
+  }
+  if (decoder !== undefined) yield* decoded(cutter, decoder, undefined)
+  yield* cutter.end()
+}
+
+function* decoded(
+  cutter: Cutter,
+  decoder: TextDecoder,
+  chunk: Uint8Array | undefined
+): Iterable<RecordText> {
+  let text: string
+  try {
+    text = decoder.decode(chunk, { stream: chunk !== undefined })
+  } catch {
+    // The first characters may be the rest of one that the chunk before has begun.
+    const rough = new TextDecoder(decoder.encoding).decode(chunk).replace(/^\uFFFD{1,3}/, '')
+    yield* cutter.take(rough.slice(0, Math.max(rough.indexOf('\uFFFD'), 0)))
+    throw cutter.fault('it is not text in UTF-8 or UTF-16; save the file as UTF-8')
+  }
+  yield* cutter.take(text)
+}
+
+class Cutter {
+  #line = 1
+  #column = 0
+  #previous = 0
+  #isInArray = false
+  /** The record that has begun, with its text from earlier chunks. */
+  #open: RecordText | undefined
+  #depth = 0
+  #isInText = false
+  #isEscaped = false;
+
+  *take(chunk: string): Iterable<RecordText> {
+    let start = 0
+    for (let at = 0; at < chunk.length; at++) {
+      const code = chunk.charCodeAt(at)
+      const isLineEnd = code === lineFeed || code === carriageReturn
+      const isCounted = isLineEnd && !(code === lineFeed && this.#previous === carriageReturn)
+      this.#previous = code
+      this.#column = isLineEnd ? 0 : this.#column + 1
+      if (isCounted) this.#line++
+      if (this.#open === undefined) {
+        if (isLineEnd || this.#isBetweenRecords(code)) continue
+        this.#open = { text: '', line: this.#line, column: this.#column }
+        start = at
+      }
+      const isBroken = isLineEnd && (this.#isInText || this.#depth === 0)
+      if (!isBroken && !this.#closes(code)) continue
+      yield { ...this.#open, text: this.#open.text + chunk.slice(start, at + 1) }
+      ;[this.#open, this.#depth, this.#isInText, this.#isEscaped] = [undefined, 0, false, false]
+    }
+    if (this.#open === undefined) return
+    this.#open = { ...this.#open, text: this.#open.text + chunk.slice(start) }
+    if (this.#open.text.length <= recordCharactersMax) return
+    // A bracket may be missing, and the check of this much tells where.
+    yield this.#open
+    throw this.fault(`the record of line ${this.#open.line} has not ended yet`)
+  }
+
+  *end(): Iterable<RecordText> {
+    if (this.#open !== undefined) yield this.#open
+    else if (this.#isInArray) throw this.fault("the array has no ']', so the file may be cut short")
+  }
+
+  fault(why: string): StoreError {
+    return new StoreError('ERR_VALUE_MALFORMED', why, { details: { line: this.#line } })
+  }
+
+  /** Files that were joined with `cat` have several arrays, or byte order marks in the middle. */
+  #isBetweenRecords(code: number): boolean {
+    if (code !== (this.#isInArray ? arrayEnd : arrayStart))
+      return code === space || code === tab || code === comma || code === byteOrderMark
+    this.#isInArray = !this.#isInArray
+    return true
+  }
+
+  #closes(code: number): boolean {
+    if (this.#isInText) {
+      this.#isInText = this.#isEscaped || code !== quote
+      this.#isEscaped = !this.#isEscaped && code === backslash
+    } else if (code === quote) this.#isInText = true
+    else if (code === objectStart || code === arrayStart) this.#depth++
+    else if (code === objectEnd || code === arrayEnd) return --this.#depth <= 0
+    return false
+  }
+}

@@ -1,0 +1,48 @@
+/** What an import has to write, so that a key has the value of a record. */
+import { equalBytes } from '../../core/bytes/bytes.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
+import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
+import type { Current } from '../entries/current-items.ts'
+import { entryNameOf, siblingOf, valuesOf, type EntryFormat } from '../entries/entry-format.ts'
+import { wreckedBy } from '../entries/wrecking.ts'
+import { bad, type ImportedRecord } from './records.ts'
+
+/** None if the key has that value already. Throws what is wrong with the record. */
+export function writesOf(
+  record: ImportedRecord,
+  { key, siblings, context }: Current,
+  format: EntryFormat | undefined
+): readonly KeyWrite[] {
+  const stored = valuesOf(siblings)
+  const expiresAt = record.expiresAt ?? (keptExpiryMs(siblings) || undefined)
+  const writing = (values: readonly Uint8Array[]): readonly KeyWrite[] =>
+    values.map(value => ({ key, context, value, expiresAt }))
+  if ('values' in record) {
+    const missing = record.values.filter(one => !stored.some(other => equalBytes(one, other)))
+    if (missing.length === 0 && stored.length === record.values.length) return []
+    for (const value of record.values) mustBeReadable(value, stored, format)
+    return writing(record.values)
+  }
+  if (format === undefined) {
+    const list = JSON.stringify(entryNameOf(key)?.[0] ?? '')
+    throw bad(`no model has the list ${list}; name the app's with --model FILE`)
+  }
+  const { value, error } = format.read(siblings)
+  if (error !== undefined)
+    throw bad('the model cannot read what is stored there; mend that with `dynamesh put --resolve`')
+  const bytes = format.edit(siblings, format.completed(record.entry, value))
+  return writing(bytes === undefined ? [] : [bytes])
+}
+
+function mustBeReadable(
+  value: Uint8Array,
+  stored: readonly Uint8Array[],
+  format: EntryFormat | undefined
+): void {
+  const what = wreckedBy(value, stored)
+  if (what !== undefined) throw bad(`its value would take the place of ${what}, and is none`)
+  const isReadable = (bytes: Uint8Array): boolean =>
+    format?.read([siblingOf(bytes)]).error === undefined
+  if (stored.some(isReadable) && !isReadable(value))
+    throw bad('the model cannot read its value, which would take the place of an entry')
+}

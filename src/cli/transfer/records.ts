@@ -1,0 +1,172 @@
+/**
+ * The record of an export, and what an import makes of one:
+ *
+ *     {"list":"tasks","id":"milk","value":{"title":"Milk","done":false}}
+ *
+ * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for byte.
+ * A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
+ */
+import { StoreError } from '../../core/errors.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
+import type { DataType } from '../../store/api/data-types.ts'
+import { json } from '../../store/collections/json-codec.ts'
+import { readableValues } from '../../store/operations/readable-values.ts'
+import { decodeUtf8, keyText } from '../../support/escape.ts'
+import { keyBytes, valueBytes } from '../../support/key-input.ts'
+import { kindOf } from '../../support/text.ts'
+import { entryNameOf, valuesOf, type EntryFormat, type Siblings } from '../entries/entry-format.ts'
+import { typedKey } from '../requests/request-options.ts'
+
+export interface ExportedRecord {
+  readonly kind?: 'json' | 'text' | 'bytes'
+  readonly value: unknown
+}
+
+export type ImportedRecord = {
+  readonly key: Uint8Array
+  readonly expiresAt: number | undefined
+} & ({ readonly entry: unknown } | { readonly values: readonly Uint8Array[] })
+
+export interface RecordRules {
+  /** For a record that names none. */
+  readonly list: string | undefined
+  readonly idField: string
+  readonly typeOf: (list: string) => DataType<unknown> | undefined
+}
+
+const ownFields = new Set(['list', 'key', 'kind', 'value', 'expiresAt'])
+
+export function exportedRecord(
+  key: Uint8Array,
+  siblings: Siblings,
+  format: EntryFormat | undefined
+): ExportedRecord {
+  const [list, id] = entryNameOf(key) ?? []
+  const expiresAtMs = keptExpiryMs(siblings)
+  return {
+    ...(list === undefined ? { key: keyText(key) } : { list, id }),
+    ...(format === undefined ? untypedValue(siblings) : typedValue(siblings, format)),
+    ...(expiresAtMs > 0 && { expiresAt: new Date(expiresAtMs).toISOString() })
+  }
+}
+
+/** What the model cannot read, or JSON cannot hold, goes out as it is stored. */
+function typedValue(siblings: Siblings, format: EntryFormat): ExportedRecord {
+  const { value, error, newerVersion } = format.read(siblings)
+  const isWhole = error === undefined && newerVersion === undefined
+  return isWhole && (format.type !== undefined || isJson(value))
+    ? { value }
+    : asBytes(valuesOf(siblings))
+}
+
+function isJson(value: unknown): boolean {
+  try {
+    json<unknown>().encode(value)
+    return true
+  } catch {
+    return false
+  }
+}
+
+function untypedValue(siblings: Siblings): ExportedRecord {
+  const values = valuesOf(siblings)
+  const [only, other] = readableValues(values)
+  if (other === undefined && only?.kind === 'entry') return { value: only.value }
+  const text = other === undefined && values[0] ? decodeUtf8(values[0]) : undefined
+  if (text === undefined || text.includes('\0')) return asBytes(values)
+  return only?.kind === 'json' && JSON.stringify(only.value) === text
+    ? { kind: 'json', value: only.value }
+    : { kind: 'text', value: text }
+}
+
+const asBytes = (values: readonly Uint8Array[]): ExportedRecord => ({
+  kind: 'bytes',
+  value: values.map(value => Buffer.from(value).toString('base64'))
+})
+
+/** Also takes a plain row, like `{"id":"milk","title":"Milk"}`. Throws what is wrong with it. */
+export function importedRecord(given: unknown, rules: RecordRules): ImportedRecord {
+  if (kindOf(given) !== 'an object')
+    throw bad(`a record is an object, and this is ${kindOf(given)}`)
+  const fields = new Map<string, unknown>(Object.entries(given as object))
+  if (!isWrapped(fields, rules)) return rowOf(fields, rules)
+  const [key, list = rules.list] = [fields.get('key'), fields.get('list')]
+  const [kind, value] = [fields.get('kind'), fields.get('value')]
+  return {
+    key:
+      typeof key === 'string' && rules.idField !== 'key'
+        ? keyBytes(typedKey(key, 'The field key'))
+        : keyOf(list, fields, rules),
+    expiresAt: timeOf(fields.get('expiresAt') ?? undefined),
+    ...(kind === undefined ? { entry: value } : { values: bytesOf(kind, value) })
+  }
+}
+
+/** `{"id":"a","value":3}` is a plain row if the entries have a field that is called `value`. */
+function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): boolean {
+  const { list, idField, typeOf } = rules
+  if (!fields.has('value')) return false
+  if (![...fields.keys()].every(name => name === idField || ownFields.has(name))) return false
+  return list === undefined || fields.has('list') || !hasField(typeOf(list), 'value')
+}
+
+const hasField = (type: DataType<unknown> | undefined, name: string): boolean =>
+  type?.fallbackOf !== undefined && type.typeOf?.(name) !== undefined
+
+function rowOf(fields: Map<string, unknown>, rules: RecordRules): ImportedRecord {
+  const { list, idField, typeOf } = rules
+  if (list === undefined && fields.has('list')) {
+    const other = [...fields.keys()].find(name => name !== idField && !ownFields.has(name))
+    throw bad(
+      fields.has('value')
+        ? `a record with a list and a value has no field ${JSON.stringify(other)}`
+        : 'the field value is missing'
+    )
+  }
+  const key = keyOf(list, fields, rules)
+  const type = typeOf(list ?? '')
+  // A codec may want the id in its value too, and a data type says whether it does.
+  if (type !== undefined && !hasField(type, idField)) fields.delete(idField)
+  return { key, expiresAt: undefined, entry: Object.fromEntries(fields) }
+}
+
+function keyOf(
+  list: unknown,
+  fields: ReadonlyMap<string, unknown>,
+  rules: RecordRules
+): Uint8Array {
+  const [name, id] = [rules.idField, fields.get(rules.idField)]
+  if (list === undefined) throw bad('it names no list; say where it belongs with --list LIST')
+  if (typeof list !== 'string' || list === '')
+    throw bad('the field list must be the name of a list')
+  if (id === undefined) throw bad(`the field ${name} is missing; --id FIELD names another one`)
+  if ((typeof id !== 'string' || id === '') && !Number.isSafeInteger(id))
+    throw bad(`the field ${name} must be a text that is not empty, or an integer`)
+  return keyBytes([list, typeof id === 'string' ? id : JSON.stringify(id)])
+}
+
+function timeOf(given: unknown): number | undefined {
+  if (given === undefined) return undefined
+  // Without its zone, a time would mean another moment on each machine.
+  const isWhole = typeof given === 'string' && /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(given)
+  const timeMs = isWhole ? Date.parse(given) : Number.NaN
+  if (Number.isFinite(timeMs)) return timeMs
+  throw bad('the field expiresAt must be a time like "2030-01-31T12:00:00Z"')
+}
+
+function bytesOf(kind: unknown, value: unknown): readonly Uint8Array[] {
+  if (kind === 'json') return [valueBytes(JSON.stringify(value))]
+  if (kind === 'text' && typeof value === 'string') return [valueBytes(value)]
+  if (kind === 'bytes' && Array.isArray(value) && value.length > 0 && value.every(isBase64))
+    return value.map(text => valueBytes(Buffer.from(text, 'base64')))
+  throw bad(
+    'the field kind must be "json", "text" for a text, or "bytes" for an array of texts in base64'
+  )
+}
+
+const isBase64 = (text: unknown): text is string =>
+  typeof text === 'string' && Buffer.from(text, 'base64').toString('base64') === text
+
+/** `offset` is the place of the mistake in the record's text. */
+export const bad = (why: string, details: { readonly offset?: number } = {}): StoreError =>
+  new StoreError('ERR_VALUE_MALFORMED', why, { details })

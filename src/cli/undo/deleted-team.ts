@@ -1,0 +1,89 @@
+/**
+ * Gives a deleted team the members that a backup has. Its rows get a version above that of the
+ * delete, so the team's roster takes them in. Invitations do not come back.
+ */
+import { userGroup } from '../../bindings/teams/ids.ts'
+import {
+  aboutId,
+  erasingListName,
+  teamListName,
+  userListName
+} from '../../bindings/teams/stored.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
+import type { GetOptions } from '../../store/api/requests.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { utf8 } from '../../support/text.ts'
+import type { Access } from '../access/access.ts'
+import { currentKeys, type Current } from '../entries/current-items.ts'
+import { listOfParts } from '../model/list-name.ts'
+import { siblingsIn, type SavedData } from './saved-data.ts'
+import { newestRowOf, teamRowOf } from './team-rows.ts'
+
+export interface ReturningTeam {
+  readonly name: string
+  readonly members: readonly { readonly user: string; readonly role: string }[]
+  /**
+   * A user's own row gives her nothing yet. The row with the team's name is last, because until then
+   * the team counts as deleted, and an undo that was cut off begins again.
+   */
+  readonly rounds: readonly (readonly KeyWrite[])[]
+}
+
+interface Sources {
+  readonly access: Access
+  readonly options: GetOptions
+  readonly saved: SavedData
+}
+
+/** `undefined` for a team that exists, or that the backup does not have. */
+export async function returningTeam(
+  team: string,
+  { access, options, saved }: Sources
+): Promise<ReturningTeam | undefined> {
+  const read = async (keys: readonly Uint8Array[]): Promise<readonly Current[]> => {
+    const all: Current[] = []
+    // An old copy could make a team look deleted, and give its removed members their places again.
+    for await (const now of currentKeys(access, keys, { ...options, sloppy: false })) all.push(now)
+    return all
+  }
+  const about = await read([keyBytes([listOfParts([teamListName, team]), aboutId])])
+  if (about.some(({ siblings }) => newestRowOf(siblings)?.name !== undefined)) return undefined
+  const erasing = await read([keyBytes([erasingListName, team])])
+  if (erasing.some(({ siblings }) => newestRowOf(siblings) !== undefined))
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      'The team was deleted, and a back end of the app has not finished erasing it. Nothing was changed.'
+    )
+  const rows = [...saved.records.values()]
+    .filter(({ key }) => teamRowOf(key) !== undefined)
+    .map(({ key, record }) => ({ key, ...newestRowOf(siblingsIn(record)) }))
+  const name = rows.find(({ key }) => teamRowOf(key)?.[1] === aboutId)?.name
+  if (name === undefined) return undefined
+  const members = rows.flatMap(({ key, user, role }) =>
+    user === undefined || role === undefined ? [] : { key, user, role }
+  )
+  const ofTeam = await read(members.map(({ key }) => key))
+  const ofUsers = await read(
+    members.map(({ user }) => keyBytes([listOfParts([userListName, userGroup(user)]), team]))
+  )
+  const version = [...about, ...ofTeam, ...ofUsers].reduce(
+    (highest, { siblings }) => Math.max(highest, (newestRowOf(siblings)?.version ?? 0) + 1),
+    Date.now()
+  )
+  const writes = (nows: readonly Current[], rowAt: (at: number) => object): readonly KeyWrite[] =>
+    nows.map(({ key, context }, at) => ({
+      key,
+      context,
+      value: utf8(JSON.stringify({ version, ...rowAt(at) }))
+    }))
+  return {
+    name,
+    members: members.map(({ user, role }) => ({ user, role })),
+    rounds: [
+      writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
+      writes(ofTeam, at => ({ user: members[at]?.user, role: members[at]?.role })),
+      writes(about, () => ({ name, invitations: [] }))
+    ]
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * The files that the entries of a backup name, and that the folder of uploads no longer has.
+ *
+ * A deleted file stays deleted: the folder has a mark, and devices remember it. So its bytes come
+ * back under a new path, which the entry then names. That path follows from the old one, so a second
+ * undo finds the file of the first.
+ */
+import { hash as hashOf } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { chown, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import process from 'node:process'
+import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
+import { isHash, isPath } from '../../bindings/files/reference.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { folderStorage, type FileStorage } from '../../entry/files-server.ts'
+import { appNames } from '../../platforms/nodejs/app/layout.ts'
+import { entriesOf } from '../app-backup/unpack.ts'
+import { reason } from '../terminal/named-file.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+export interface FilePlaces {
+  /** The folder of the running app. */
+  readonly uploads: string | undefined
+  /** A copy of that folder from the time of the backup. */
+  readonly savedUploads: string | undefined
+  /** For the path of each upload, the archive that has it. */
+  readonly archived: ReadonlyMap<string, string>
+}
+
+export interface Reference {
+  readonly path: string
+  readonly hash: string
+}
+
+export class LostFiles {
+  /** By the path in the backup, what the file will be. */
+  readonly coming: Map<string, Reference> = new Map()
+  /** The paths that cannot be brought back. */
+  readonly missing: Set<string> = new Set()
+  readonly #places: FilePlaces
+  readonly #storage: FileStorage | undefined
+
+  constructor(places: FilePlaces) {
+    this.#places = places
+    this.#storage = places.uploads === undefined ? undefined : folderStorage(places.uploads)
+  }
+
+  /** Notes the lost files that `value` names. Gives the new path of each file that needs one. */
+  async movesIn(value: unknown): Promise<ReadonlyMap<string, string>> {
+    const moves = new Map<string, string>()
+    for (const file of referencesIn(value)) {
+      const path = await this.#pathOf(file)
+      if (path !== file.path) moves.set(file.path, path)
+    }
+    return moves
+  }
+
+  async bringBack(terminal: Terminal): Promise<void> {
+    const { archived, savedUploads = '' } = this.#places
+    const paths = [...this.coming.keys()]
+    let done = 0
+    const write = async (from: string, bytes: number, body: AsyncIterable<Uint8Array>) => {
+      await this.#write(from, bytes, body)
+      terminal.redraw(`bringing back: ${++done} of ${paths.length} files`)
+    }
+    for (const archive of new Set(paths.flatMap(path => archived.get(path) ?? [])))
+      for await (const { header, body } of entriesOf(archive, terminal)) {
+        const path = header.name.slice(appNames.uploads.length + 1)
+        if (this.coming.has(path) && archived.get(path) === archive)
+          await write(path, header.size, body)
+        else await body.pipeTo(new WritableStream())
+      }
+    for (const path of paths.filter(one => !archived.has(one))) {
+      const file = join(savedUploads, path)
+      await write(path, (await stat(file)).size, createReadStream(file))
+    }
+  }
+
+  async #pathOf({ path: saved, hash }: Reference): Promise<string> {
+    const stored = this.#storage?.extended
+    let path = saved
+    while ((await stored?.isDeleted(path)) === true)
+      path = `${dirname(path)}/${hashOf('sha256', path).slice(0, 32)}`
+    if ((await stored?.sizeOf(path)) !== undefined) return path
+    const canReturn = stored !== undefined && (await this.#isSaved(saved))
+    if (canReturn) this.coming.set(saved, { path, hash })
+    else this.missing.add(saved)
+    return canReturn ? path : saved
+  }
+
+  async #isSaved(path: string): Promise<boolean> {
+    const { archived, savedUploads } = this.#places
+    if (archived.has(path) || savedUploads === undefined) return archived.has(path)
+    return (await unlessMissing(stat(join(savedUploads, path))))?.isFile() === true
+  }
+
+  async #write(from: string, bytes: number, body: AsyncIterable<Uint8Array>): Promise<void> {
+    const [file, upload] = [this.coming.get(from), this.#storage?.upload]
+    if (file === undefined || upload === undefined || !('write' in upload)) return
+    try {
+      await upload.write({ ...file, bytes }, body)
+      await this.#handOver(file.path)
+    } catch (cause) {
+      // Whoever may write an entry may put any hash there, and must not keep the others from coming.
+      if (isStoreError(cause) && cause.code === 'ERR_VALUE_MALFORMED') {
+        this.coming.delete(from)
+        this.missing.add(from)
+        return
+      }
+      const message = `The file ${from} cannot be brought back: ${reason(cause)}. No entry was changed.`
+      throw new StoreError('ERR_IO', message, { cause })
+    }
+  }
+
+  /** After an undo by root, the app must be able to read the file, and to add others beside it. */
+  async #handOver(path: string): Promise<void> {
+    const { uploads = '' } = this.#places
+    if (process.getuid?.() !== 0) return
+    let owner = await stat(uploads)
+    if (owner.uid === 0) owner = await stat(dirname(uploads))
+    for (const name of [path, dirname(path), dirname(dirname(path)), '.drafts', '.'])
+      await chown(join(uploads, name), owner.uid, owner.gid).catch(() => undefined)
+  }
+}
+
+function* referencesIn(value: unknown): Iterable<Reference> {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
+  const { path, hash } = value as Partial<Record<keyof Reference, unknown>>
+  if (typeof path === 'string' && isPath(path) && isHash(hash)) yield { path, hash }
+  else for (const part of Object.values(value)) yield* referencesIn(part)
+}

@@ -1,0 +1,22 @@
+/** The rows of `bindings/teams/stored.ts`, read from bytes. */
+import { teamListName } from '../../bindings/teams/stored.ts'
+import type { AboutRow, MemberRow } from '../../bindings/teams/stored.ts'
+import { readableValues } from '../../store/operations/readable-values.ts'
+import { entryNameOf, valuesOf, type Siblings } from '../entries/entry-format.ts'
+import { partsOfList } from '../model/list-name.ts'
+
+export type Row = MemberRow & AboutRow
+
+/** `undefined` for a key that is in no team's list of members. */
+export function teamRowOf(key: Uint8Array): readonly [team: string, id: string] | undefined {
+  const [list = '', id = ''] = entryNameOf(key) ?? []
+  const [name, team] = partsOfList(list)
+  return name === teamListName && team !== undefined ? [team, id] : undefined
+}
+
+export function newestRowOf(siblings: Siblings): Row | undefined {
+  return readableValues(valuesOf(siblings))
+    .map(({ value }) => Object(value) as Row)
+    .filter(({ version }) => Number.isFinite(version))
+    .toSorted((one, other) => other.version - one.version)[0]
+}

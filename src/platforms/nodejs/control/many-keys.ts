@@ -1,0 +1,119 @@
+/**
+ * Reads and writes of many keys in one request of a command. A connection for each key would take
+ * most of the time of an import.
+ */
+import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { StoreError } from '../../../core/errors.ts'
+import { valueBytesMax } from '../../../core/limits.ts'
+import type { GetOptions, GetResult, PutOptions } from '../../../store/api/requests.ts'
+import type { ListPage } from './list-pages.ts'
+import { bytesField, numberField, type Plain } from './plain.ts'
+
+export interface KeyWrite {
+  readonly key: Uint8Array
+  readonly context: Uint8Array
+  /** `undefined` deletes. */
+  readonly value: Uint8Array | undefined
+  readonly expiresAt?: number | undefined
+}
+
+/** The `item` of each of its items is a whole key. */
+export type KeysPage = ListPage<Pick<GetResult, 'from'>>
+export type Durable = { readonly durable: boolean }
+
+interface Keys {
+  get(key: Uint8Array, options: GetOptions): Promise<GetResult>
+  put(
+    key: Uint8Array,
+    context: Uint8Array,
+    value: Uint8Array,
+    options: PutOptions
+  ): Promise<Durable>
+  delete(key: Uint8Array, context: Uint8Array, options: GetOptions): Promise<Durable>
+}
+
+/** The app's own requests wait behind no more than these. */
+const readsAtOnce = 64
+const writesAtOnce = 256
+
+export async function* getMany(
+  peer: Pick<Keys, 'get'>,
+  keys: readonly Uint8Array[],
+  { signal, ...options }: GetOptions
+): AsyncIterable<KeysPage> {
+  for (const some of slicesOf(keys, readsAtOnce, signal)) {
+    const reads = await Promise.all(
+      some.map(async item => ({ item, read: await peer.get(item, options) }))
+    )
+    yield {
+      items: reads.map(({ item, read: { siblings, context } }) => ({ item, siblings, context })),
+      from: reads.find(({ read }) => read.from !== 'owners')?.read.from ?? 'owners'
+    }
+  }
+}
+
+/** After a failure, any of the writes may have been made. */
+export async function putMany(
+  peer: Keys,
+  writes: readonly KeyWrite[],
+  { signal, ...options }: GetOptions
+): Promise<Durable> {
+  let durable = true
+  for (const some of slicesOf(writes, writesAtOnce, signal)) {
+    const results = some.map(({ key, context, value, expiresAt }) =>
+      value === undefined
+        ? peer.delete(key, context, options)
+        : peer.put(key, context, value, { ...options, expiresAt })
+    )
+    await Promise.allSettled(results)
+    for (const result of await Promise.all(results)) durable &&= result.durable
+  }
+  return { durable }
+}
+
+function* slicesOf<Item>(
+  items: readonly Item[],
+  size: number,
+  signal: AbortSignal | undefined
+): Iterable<readonly Item[]> {
+  for (let from = 0; from < items.length; from += size) {
+    if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Interrupted.')
+    yield items.slice(from, from + size)
+  }
+}
+
+/** The heads and values of as many frames as the writes need. */
+export function* encodeWrites(
+  writes: readonly KeyWrite[]
+): Iterable<readonly [writes: readonly Plain[], values: Uint8Array]> {
+  let [heads, values, bytes] = [[] as Plain[], [] as Uint8Array[], 0]
+  for (const { key, context, value, expiresAt } of writes) {
+    const size = key.length + context.length + (value?.length ?? 0)
+    if (bytes > 0 && bytes + size > valueBytesMax) {
+      yield [heads, Buffer.concat(values)]
+      ;[heads, values, bytes] = [[], [], 0]
+    }
+    heads.push({
+      key: toBase64Url(key),
+      context: toBase64Url(context),
+      bytes: value?.length,
+      expiresAt
+    })
+    if (value !== undefined) values.push(value)
+    bytes += size
+  }
+  if (bytes > 0) yield [heads, Buffer.concat(values)]
+}
+
+export function decodeWrites(head: Plain, values: Uint8Array): readonly KeyWrite[] {
+  let offset = 0
+  return (head['writes'] as readonly Plain[]).map(write => {
+    const bytes = numberField(write, 'bytes')
+    return {
+      key: bytesField(write, 'key') ?? new Uint8Array(),
+      context: bytesField(write, 'context') ?? new Uint8Array(),
+      value: bytes === undefined ? undefined : values.subarray(offset, (offset += bytes)),
+      expiresAt: numberField(write, 'expiresAt')
+    }
+  })
+}
