@@ -5,9 +5,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
-import { ticketMsDefault } from '../session/handler.ts'
 import type { TeamRules } from '../teams/rules.ts'
-import { endEarlierTickets } from './earlier-tickets.ts'
 import { NodeServers } from './node-servers.ts'
 import { Routes } from './routes.ts'
 import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
@@ -83,8 +81,6 @@ export class RunningServer {
       stop: () => (this.#stopping ??= this.#stop())
     }
     this.#stopWithPeer(settings)
-    // Only a server that is alone is restored to an earlier state, and it always answers itself.
-    endEarlierTickets(peer, options.session?.lifetimeMs ?? ticketMsDefault).catch(() => undefined)
   }
 
   /** There from the call of `stop` on. */

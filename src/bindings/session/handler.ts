@@ -57,7 +57,6 @@ export interface Signer {
 
 const METHODS = 'GET, POST'
 const hourMs = 3_600_000
-export const ticketMsDefault: number = hourMs
 /** How often a ticket is signed while the user's grants keep changing. */
 const attemptsMax = 3
 
@@ -68,7 +67,7 @@ export function sessionHandlerOn<Extra>(
   const shared = ['login', 'path', 'origins', 'onError']
   const names = [...shared, 'peer', 'key', 'lifetimeMs']
   const reader = new OptionReader('sessionHandler options', options, names)
-  const lifetimeMs = reader.integer('lifetimeMs', ticketMsDefault, 1000, 30 * 24 * hourMs)
+  const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
   if (reader.parts('peer', ['expireTickets']) === undefined)
     reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
   reader.finish()

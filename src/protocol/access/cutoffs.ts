@@ -44,6 +44,7 @@ type CutoffsParts = SignedListParts & { readonly clocks: ServerClocks }
 export class Cutoffs extends Machine<CutoffsParts> {
   readonly #list: SignedList<Said>
   readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
+  #allUntilMs = -1
 
   constructor(parts: CutoffsParts, options: CutoffsOptions) {
     super(parts)
@@ -67,7 +68,19 @@ export class Cutoffs extends Machine<CutoffsParts> {
    * so other roles are never ended.
    */
   ends(peer: PeerId, { role, issuedMs }: TicketTerms): boolean {
-    return role === 'client' && issuedMs <= (this.#list.get(peer)?.atMs ?? -1)
+    return (
+      role === 'client' && issuedMs <= Math.max(this.#list.get(peer)?.atMs ?? -1, this.#allUntilMs)
+    )
+  }
+
+  /**
+   * Ends the tickets of all clients at this peer alone, and without a moment of grace. A clock that
+   * was set back must not end those that are issued from now on.
+   */
+  endAllUntil(atMs: number): void {
+    const { gate } = this.parts
+    this.#allUntilMs = Math.min(atMs, Math.floor(this.io.now.wallMs) - 1)
+    for (const [peer, { terms }] of gate.clients) if (this.ends(peer, terms)) gate.disconnect(peer)
   }
 
   hasRoomFor(peer: PeerId): boolean {

@@ -11,6 +11,7 @@ import { isStoreError, StoreError } from '../../../core/errors.ts'
 import type { Logger } from '../../../ports/logger.ts'
 import type { PeerOptions } from '../../../store/api/options.ts'
 import type { Peer } from '../../../store/api/peer.ts'
+import { endEarlierTickets } from '../../../store/operations/earlier-tickets.ts'
 import { Monitor } from '../../../store/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer.ts'
 import { startPeer } from '../../../store/service/start.ts'
@@ -72,6 +73,9 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     // The store has the peer's private key, and all users' data.
     if (stores) await chmod(join(folder, appNames.store), 0o700).catch(() => undefined)
     if (restored !== undefined) await takeIn(peer, restored, settings)
+    // Only a server that is alone is restored to an earlier state, and it always answers itself.
+    const ending = endEarlierTickets(peer).catch(() => undefined)
+    if (settings.join.length === 0) await ending
     await opened.writeLabel()
     const control = await controlServer(Object.assign(peer, ringTools(peer)), folder)
     const monitor = new Monitor(peer)
