@@ -22,7 +22,7 @@ export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
 export function grantsFor(
   rules: CheckedRules,
   user: string,
-  generation: number,
+  generation: number | undefined,
   teams: readonly (readonly [team: string, accesses: Accesses])[]
 ): readonly TicketGrant[] {
   const { itemsMax } = rules
@@ -38,11 +38,13 @@ export function grantsFor(
   const group = userGroup(user)
   // It ends just before the colon of the ids, so it covers each team of the generation.
   const founded = (name: string): string =>
-    listOf(name, generationPrefix(user, generation)).slice(0, -1)
+    listOf(name, generationPrefix(user, generation ?? 0)).slice(0, -1)
   return [
     ...granting(rules.public, name => name),
     ...granting(reading(userListName, rules.private), name => `${name}:${group}`),
-    ...granting(reading(teamListName, accessesOfRole(rules, rules.founderRole)), founded),
+    ...(generation === undefined
+      ? []
+      : granting(reading(teamListName, accessesOfRole(rules, rules.founderRole)), founded)),
     ...teams.flatMap(([team, accesses]) =>
       granting(reading(teamListName, accesses), name => listOf(name, team))
     )

@@ -89,6 +89,12 @@ export class Memberships {
     })
   }
 
+  /** A crash can leave a member in the team's list and not in her own, which no other row shows. */
+  async settleAll(team: string): Promise<void> {
+    const roster = await this.#agreeOn(team, await this.rowsOfTeam(team), old => old)
+    await this.settle(team, roster?.members.map(([user]) => user) ?? [])
+  }
+
   /** Of a deleted team only the mark stays, which keeps its id from being founded again. */
   async forget(team: string): Promise<void> {
     await this.#agreeOn(team, [], old =>

@@ -71,6 +71,10 @@ export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =
 export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
   versioned(peer, erasingListName)
 
+/** The team of each change that a back end's own call has begun, and not finished. */
+export const unsettledOf = (peer: Peer): CodecCollection<string> =>
+  peer.collection('@teams-unsettled', { codec: json<string>(), merge: 'last-write-wins' })
+
 /** A user's teams in the order of joining, so that a new one never takes the place of an old one. */
 export function membershipsIn(rows: readonly Entry<TeamRow>[]): readonly Membership[] {
   return rows

@@ -1,4 +1,5 @@
 /** The teams in a back end: the grants of a user, the back end's own calls, and erasing. */
+import { isStoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -17,6 +18,7 @@ import type { Change } from './roster.ts'
 import { checkedRules, mustBeRole, sharedAccesses, type TeamRules } from './rules.ts'
 import { generationIn, membershipsIn, membersIn } from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
+import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 
 /** What `startServer` needs beside the public calls. */
 export interface InnerTeamServer extends TeamServer {
@@ -48,12 +50,12 @@ export function serveTeamsOn(
     }
   }
   void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
+  void settleLeftChanges({ memberships, onError: report, signal: ending.signal })
 
   async function make(team: string, change: Change): Promise<void> {
     mustBe.team(team)
-    const outcome = await memberships.agree(team, change, undefined, randomDigits())
+    const outcome = await changeByBackEnd(memberships, team, change)
     if (outcome.refusal !== undefined) throw errorOf(outcome.refusal)
-    await memberships.settle(team, outcome.users)
   }
 
   return {
@@ -148,11 +150,18 @@ async function grantsOf(
   // before a restore are all below its second.
   const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   const ended = hasLostOne ? Math.max(present, restored) : restored
-  const generation = ended < present ? present : await memberships.endGeneration(user, ended)
+  const generation =
+    ended < present ? present : await memberships.endGeneration(user, ended).catch(unlessFull)
   const accesses = teams.flatMap(({ id, role, shown }) =>
     shown === undefined ? [] : [[id, sharedAccesses(rules, role, shown)] as const]
   )
   return [...own, ...grantsFor(rules, user, generation, accesses)]
+}
+
+/** A user must get into a full server to make room there. She founds no team offline meanwhile. */
+function unlessFull(error: unknown): undefined {
+  if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined
+  throw error
 }
 
 function mustBeValid(options: ServeTeamsOptions): void {
@@ -168,6 +177,6 @@ function mustBeValid(options: ServeTeamsOptions): void {
 }
 
 function print(error: unknown): void {
-  // oxlint-disable-next-line no-console -- Nobody else would learn that a team's data is still there.
-  console.error('dynamesh: erasing a deleted team has failed, and is tried again:', error)
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a deleted team is still there.
+  console.error('dynamesh: finishing a change of a team has failed, and is tried again:', error)
 }

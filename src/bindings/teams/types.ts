@@ -201,7 +201,7 @@ export interface ServeTeamsOptions {
   readonly files?:
     | { deleteGroup(group: string, options: { readonly subgroups: true }): Promise<unknown> }
     | undefined
-  /** Gets each failure of erasing, which is then tried again. @default it is written to the console */
+  /** Gets each failure of erasing, or of finishing a change that was cut off, which is then tried again. @default it is written to the console */
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
