@@ -9,7 +9,7 @@ import type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
 import type { Peer } from '../store/api/peer.ts'
 import { namesUnder } from '../store/operations/stored-names.ts'
 
-export type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
+export type { ServeTeamsOptions, TeamServer, TeamSummary } from '../bindings/teams/types.ts'
 
 /**
  * Keeps the teams of an app, until it is stopped or the peer is. Give its `grantsOf` to your login,

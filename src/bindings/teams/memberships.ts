@@ -17,6 +17,7 @@ import { caughtUp, outcomeOf, usersOf, type Change, type Outcome, type Roster } 
 import { losesAccess, type CheckedRules } from './rules.ts'
 import {
   aboutId,
+  allTeamsOf,
   erasingOf,
   generationId,
   membershipsIn,
@@ -171,6 +172,8 @@ export class Memberships {
     const row = isDeleted ? { version } : { version, name, invitations }
     if (!isSameData({ ...about, version }, row))
       await this.#write(teamListOf(this.peer, team), aboutId, () => row, !isDeleted)
+    const members = [...roles].map(([user, role]) => ({ user, role }))
+    await this.#write(allTeamsOf(this.peer), team, () => ({ version, name, members }), !isDeleted)
   }
 
   /** The grant for a generation covers all its teams, so it ends with a founder's role in any. */

@@ -4,7 +4,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import { userGroup } from './ids.ts'
 import type { CheckedRules } from './rules.ts'
-import type { TeamMember } from './types.ts'
+import type { TeamMember, TeamSummary } from './types.ts'
 
 /** Of two values of a row, the higher version counts. So a late write undoes no later change. */
 interface Versioned {
@@ -66,6 +66,9 @@ export const teamListOf = (peer: Peer, team: string): CodecCollection<MemberRow 
 
 export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =>
   versioned<TeamRow>(peer, userListName).in(userGroup(user))
+
+export const allTeamsOf = (peer: Peer): CodecCollection<TeamSummary & Versioned> =>
+  versioned(peer, '@teams-all')
 
 /** The deleted teams whose lists and files are not erased yet. */
 export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>

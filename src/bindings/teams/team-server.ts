@@ -16,7 +16,7 @@ import { Memberships } from './memberships.ts'
 import { errorOf } from './refusals.ts'
 import type { Change } from './roster.ts'
 import { checkedRules, mustBeRole, sharedAccesses, type TeamRules } from './rules.ts'
-import { generationIn, membershipsIn, membersIn } from './stored.ts'
+import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
 import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 
@@ -60,6 +60,7 @@ export function serveTeamsOn(
 
   return {
     actions: teamActions(memberships),
+    all: allTeamsOf(peer),
     grantsOf: (user, own = [], isWanted = () => true) => grantsOf(memberships, user, own, isWanted),
     // The team often comes from an action's input, and a rule should refuse that, and not fail.
     roleOf: async (team, user) => {

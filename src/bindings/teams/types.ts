@@ -1,6 +1,7 @@
 /** The public types of teams, in a page and in a back end. */
 import type { StoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
+import type { Collection } from '../../store/api/collections.ts'
 import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { RoleOf, TeamCollectionOf, TeamRules, Verb } from './rules.ts'
@@ -23,6 +24,14 @@ export interface TeamMember<Rules extends TeamRules = TeamRules> {
   readonly role: RoleOf<Rules>
   /** True for a team's only admin, who can neither leave nor lose that role. */
   readonly isLastAdmin: boolean
+}
+
+/** A team in the list of all teams. */
+export interface TeamSummary<Rules extends TeamRules = TeamRules> {
+  /** Any text. */
+  readonly name: string
+  /** In the order of joining. A deleted team has none, and leaves the list after 30 days. */
+  readonly members: readonly Pick<TeamMember<Rules>, 'user' | 'role'>[]
 }
 
 /** An invitation that has not been withdrawn. It has no secret, and all members see it. */
@@ -212,6 +221,11 @@ export interface ServeTeamsOptions {
 export interface TeamServer<Rules extends TeamRules = TeamRules> {
   /** The actions by which pages change teams. With your own `serveActions`, add them to yours. */
   readonly actions: ActionDefinitions
+  /**
+   * All teams by their ids, as for `fromGroups` of `derive`. It follows a change a moment later, so
+   * a rule asks `roleOf`.
+   */
+  readonly all: Pick<Collection<TeamSummary<Rules>>, 'entries' | 'changes'>
   /**
    * Resolves to all that a user may do, for `login`: your `own` grants, and those of the rules.
    *

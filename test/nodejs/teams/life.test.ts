@@ -185,6 +185,20 @@ describe('members', () => {
   })
 })
 
+test('the list of all teams follows their names and members, and a deleted team has none', async () => {
+  const { app, id, team } = await flat({ ben: 'member', cyd: 'viewer' })
+  const all = async () => (await app.teams.all.entries()).entries
+  await team.rename('Home')
+  await team.remove('ben')
+  const members = [
+    { user: 'ada', role: 'admin' },
+    { user: 'cyd', role: 'viewer' }
+  ]
+  expect(await all()).toMatchObject([{ id, value: { name: 'Home', members } }])
+  await team.delete()
+  expect(await all()).toMatchObject([{ id, value: { name: '', members: [] } }])
+})
+
 test('a deleted team is erased whole, and an offline device brings nothing back', async () => {
   const { app, ada, ben, team, id } = await flat({ ben: 'editor' })
   const [office, neighbour] = [await app.teams.found('ada', 'Office', { id: 'office' }), 'office-2']
