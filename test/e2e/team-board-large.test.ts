@@ -174,18 +174,22 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
   )
 
   step(
-    'an edit of a board that was unshared meanwhile is refused and kept, and counts when the board is shared again',
+    'the offline work of a removed member is refused and kept, and counts when she is invited again',
     async () => {
       await cyd.goOffline()
       await cyd.enter('Add a card', 'Too late', cyd.column('To do'))
+      await cyd.card('Too late').click()
+      await cyd.enter('Write a comment', 'Sorry')
+      await cyd.click('Close')
       await cyd.sees('Saved on this device')
-      await ada.toggleMember('Cyd', 'Unshare')
+      await ada.remove('Cyd')
       await ada.sees('All saved')
       cyd.link.cut(false)
       await cyd.page
         .getByRole('alert', { name: 'Refused work' })
         .getByText('The card “Too late”')
         .waitFor()
+      await cyd.sees('Your comment was “Sorry”.')
       await cyd.sees('This board is not shared with you.')
       await cyd.click('Log out')
       await cyd.sees('Logging out would lose it.')
@@ -194,7 +198,13 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
       await ada.seesHere('Ada', 'Ben')
       await seeCards([ada], 2001)
 
-      await ada.toggleMember('Cyd', 'Share')
+      const link = await ada.invite()
+      await shoot(ada, 'members')
+      await ada.click('Close')
+      await cyd.join(link)
+      await cyd.click('Members')
+      await shoot(cyd, 'phone-members')
+      await cyd.click('Close')
       await ada.seesFirst('To do', 'Too late')
       await seeCards([ada, ben, cyd], 2002)
       await cyd.sees('All saved')
@@ -242,6 +252,9 @@ describe('a board of 2,000 cards', { ...long, timeout: 400_000 }, () => {
       await ada.page.context().clearCookies()
       await ada.enter('New board', 'Without a login')
       await ada.click('Log in as Ada Sample')
+      await ada.page.getByRole('heading', { name: 'Without a login' }).waitFor()
+      await ada.sees('All saved')
+      await ada.page.getByRole('link', { name: 'Sample shop launch', exact: true }).click()
       await seeCards([ada], 2002)
     }
   )

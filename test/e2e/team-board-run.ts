@@ -166,15 +166,25 @@ export class User {
     await this.card(title).dragTo(this.card(above), { targetPosition: { x: 40, y: 5 }, steps: 4 })
   }
 
-  /** Shares the open board with an account, or unshares it. */
-  async toggleMember(name: string, button: 'Share' | 'Unshare'): Promise<void> {
-    await this.click('Share', this.page.locator('.board-head'))
+  /** Removes a member from the open board. */
+  async remove(name: string): Promise<void> {
+    await this.click('Share')
     const row = this.page.getByRole('dialog').getByRole('listitem').filter({ hasText: name })
-    await this.click(button, row)
-    await row
-      .getByRole('button', { name: button === 'Share' ? 'Unshare' : 'Share', exact: true })
-      .waitFor()
+    await this.click('Remove', row)
+    await row.waitFor({ state: 'detached' })
     await this.click('Close')
+  }
+
+  /** Makes a link to the open board. The members' dialog stays open. */
+  async invite(): Promise<string> {
+    await this.click('Share')
+    await this.click('Make a link')
+    return this.page.getByLabel('Invitation link').inputValue()
+  }
+
+  async join(link: string): Promise<void> {
+    await this.page.goto(link)
+    await this.click('Join it')
   }
 
   async type(text: string): Promise<void> {

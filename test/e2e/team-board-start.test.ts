@@ -5,12 +5,15 @@ import {
   createKey,
   createPeer,
   issueTicket,
+  type Peer,
   type PeerOptions
 } from '../../src/entry/nodejs.ts'
-import { allCards, boardsOf, cluster } from '../../web/examples/team-board/model.ts'
+import { serveTeams } from '../../src/entry/teams-server.ts'
+import { allCards, cluster, rules } from '../../web/examples/team-board/model.ts'
 import { patience, type Patiently } from '../../web/examples/team-board/server/patience.ts'
 import { addSampleBoard } from '../../web/examples/team-board/server/sample-board.ts'
 
+const teamsAt = (peer: Peer) => serveTeams(peer, rules, { renew: async () => {} })
 const key = createKey()
 const server: PeerOptions = {
   cluster,
@@ -25,7 +28,7 @@ test('the sample board is written once, though the ring is not there yet and an 
   const join = edge.status().addresses
   edge.cutNetwork(true)
   await using app = await createPeer({ ...server, weight: 0, listen: [], join, timeoutMs: 1000 })
-  // The first write is that of the board. It is stored, and its answer never leaves.
+  // The first write is a step of founding the board. It is stored, and its answer never leaves.
   edge.addEventListener('key:changed', () => edge.cutNetwork(true), { once: true })
 
   const told: string[] = []
@@ -35,12 +38,14 @@ test('the sample board is written once, though the ring is not there yet and an 
   }
   // Each step has a patience of its own, so that each failure is told at once.
   const patiently: Patiently = step => patience(bringBack)(step)
-  await addSampleBoard(app, 0, patiently)
+  const teams = teamsAt(app)
+  await addSampleBoard(app, teams, 0, patiently)
 
   expect(told[0]).toMatch(/^Waiting for the edge peers\..*has not met its cluster yet/)
-  expect(told).toContainEqual(expect.stringContaining('may still become visible'))
-  const boards = await boardsOf(edge, 'cyd').keys()
-  expect(await boardsOf(edge, 'ada').keys()).toEqual(boards)
+  expect(told).toContainEqual(expect.stringContaining('did not reach a majority'))
+  const boardsOf = async (user: string) => (await teams.teamsOf(user)).map(({ id }) => id)
+  const boards = await boardsOf('cyd')
+  expect(await boardsOf('ada')).toEqual(boards)
   expect(
     await Promise.all(boards.map(async board => (await allCards(edge).in(board).keys()).length))
   ).toEqual([11])
@@ -48,7 +53,8 @@ test('the sample board is written once, though the ring is not there yet and an 
 
 test('a failure that cannot pass ends the start', async () => {
   const stopped = await createPeer({ ...server, listen: [] })
+  const teams = teamsAt(stopped)
   await stopped.stop()
-  const start = addSampleBoard(stopped, 0, patience(expect.unreachable))
+  const start = addSampleBoard(stopped, teams, 0, patience(expect.unreachable))
   await expect(start).rejects.toMatchObject({ code: 'ERR_CLOSED' })
 })

@@ -51,6 +51,10 @@ test('they write a description together, and comments load page by page', async 
   await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(4)])
   await ada.click('Load older')
   await expect.poll(comments, patient).toEqual(['<i>Looks good</i>', ...samples(9)])
+  const comment = (user: User) => user.page.locator('.comments li', { hasText: 'Looks good' })
+  expect(await comment(ada).textContent()).toMatch(/Ben Sample(?!.*Delete)/)
+  await ben.click('Delete', comment(ben))
+  await expect.poll(comments, patient).toEqual(samples(10))
 })
 
 test('a picture that one attaches is previewed by the other', async () => {
@@ -64,7 +68,7 @@ test('a picture that one attaches is previewed by the other', async () => {
     .toBe(40)
 })
 
-test('"My cards" follows an assignment, and an unshared board is gone', async () => {
+test('"My cards" follows an assignment, and a removed member has lost the board', async () => {
   await ben.click('Close')
   await ben.page.locator('dialog').waitFor({ state: 'detached' })
   await ben.page.getByRole('link', { name: 'My cards' }).click()
@@ -72,9 +76,31 @@ test('"My cards" follows an assignment, and an unshared board is gone', async ()
   await ada.page.getByRole('combobox', { name: 'Assignee' }).selectOption('ben')
   await ben.page.getByRole('link', { name: 'Redesign the checkout page' }).waitFor()
   await ada.click('Close')
-  await ada.toggleMember('Ben', 'Unshare')
+  await ada.remove('Ben')
   await ben.sees('No card is assigned to you.')
   await ada.seesHere('Ada')
+  expect(run.complaints).toEqual([])
+})
+
+test('a board is made and filled offline, and another joins it by a link', async () => {
+  await ada.goOffline()
+  await ada.enter('New board', 'Trip')
+  await ada.page.getByRole('heading', { name: 'Trip' }).waitFor()
+  await ada.enter('Add a card', 'Book the ferry', ada.column('To do'))
+  await ada.card('Book the ferry').click()
+  await ada.type('For two.')
+  await ada.enter('Write a comment', 'Written on a train')
+  await ada.sees('Written on a train')
+  await ada.click('Close')
+  ada.link.cut(false)
+
+  await ben.join(await ada.invite())
+  await ada.click('Close')
+  await ben.seesHere('Ada', 'Ben')
+  await ben.card('Book the ferry').click()
+  await ben.page.getByText('Card 1', { exact: true }).waitFor()
+  await ben.sees('Written on a train')
+  await expect.poll(() => ben.description(), patient).toBe('For two.')
   expect(run.complaints).toEqual([])
 })
 

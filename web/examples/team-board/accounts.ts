@@ -1,6 +1,5 @@
 /** The sample accounts. They have no passwords: a real app has its own users, and its own login. */
 export interface Account {
-  /** It goes into grants, so it has neither `/` nor `:`. */
   readonly id: string
   readonly name: string
   readonly color: string

@@ -5,10 +5,11 @@ import type { Peer } from 'dynamesh'
 import { filesHandler, folderStorage } from 'dynamesh/files/server'
 import { nodejsListener } from 'dynamesh/http'
 import { sessionHandler } from 'dynamesh/session/server'
+import { serveTeams } from 'dynamesh/teams/server'
 import express, { type Request } from 'express'
-import { fileBytesMax } from '../attachments.ts'
-import { boardsOf, grantsOf } from '../model.ts'
+import { fileBytesMax, rules } from '../model.ts'
 import { loginsWith } from './logins.ts'
+import type { Boards } from './rules.ts'
 
 interface AppOptions {
   readonly peer: Peer
@@ -21,15 +22,12 @@ interface AppOptions {
 
 export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOptions) {
   const { logIn, logOut, userOf } = loginsWith(key)
-  // The grants follow from the user's list of boards, which the actions in `rules.ts` write.
   const sessions = sessionHandler<Request>({
     peer,
     key,
     async login(_fetchRequest, request) {
       const user = userOf(request)
-      return (
-        user && { user, grants: grantsOf(user, (await boardsOf(peer, user).entries()).entries) }
-      )
+      return user && { user, grants: await teams.grantsOf(user) }
     }
   })
   const files = filesHandler({
@@ -37,6 +35,7 @@ export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOption
     login: sessions.login,
     fileBytesMax
   })
+  const teams: Boards = serveTeams(peer, rules, { renew: sessions.renew, files })
 
   // Another site cannot send a PUT or a DELETE without a permission that this server never gives.
   const app = express()
@@ -46,5 +45,5 @@ export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOption
     .use('/api/mesh', nodejsListener(sessions))
     .use('/files', nodejsListener(files))
     .use(express.static(pageFolder))
-  return { app, renew: sessions.renew }
+  return { app, teams }
 }

@@ -15,6 +15,7 @@ import { startEdgePeers } from './edge-peers.ts'
 import { patience } from './patience.ts'
 import { serveRules } from './rules.ts'
 import { addSampleBoard } from './sample-board.ts'
+import { upgradeBoards } from './upgrade.ts'
 
 const { values: flags } = parseArgs({
   options: {
@@ -37,17 +38,18 @@ const peer = await createPeer({
   authority: authorityOf(key),
   ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
 })
-const patiently = patience(line => process.stderr.write(`${line}\n`))
-await addSampleBoard(peer, Number(flags.cards), patiently)
 
-const { app, renew } = createApp({
+const { app, teams } = createApp({
   peer,
   key,
   join: edges.map(({ address }) => address),
   fileFolder: join(folder, 'files'),
   pageFolder: join(folder, 'page')
 })
-serveRules(peer, renew)
+const patiently = patience(line => process.stderr.write(`${line}\n`))
+await patiently(() => upgradeBoards(peer, teams))
+await addSampleBoard(peer, teams, Number(flags.cards), patiently)
+serveRules(peer, teams)
 const server = app.listen(Number(flags.port), '127.0.0.1')
 // By default Node.js ends a request after five minutes, which a large file on a thin link needs.
 server.requestTimeout = 3_600_000

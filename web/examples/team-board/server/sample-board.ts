@@ -2,20 +2,11 @@
 import type { Peer } from 'dynamesh'
 import { agree } from 'dynamesh/agree'
 import { placesFor } from 'dynamesh/order'
+import { ownId } from 'dynamesh/teams'
 import { accounts } from '../accounts.ts'
-import {
-  allBoards,
-  allCards,
-  boardsOf,
-  columns,
-  commentsOf,
-  labels,
-  lastNumberOf,
-  newId,
-  numbersOf,
-  shareOf
-} from '../model.ts'
+import { allCards, columns, commentsOf, labels, lastNumberOf, newId, numbersOf } from '../model.ts'
 import type { Patiently } from './patience.ts'
+import type { Boards } from './rules.ts'
 
 type Sample = readonly [column: string, title: string, label: string, assignee: string]
 
@@ -39,14 +30,14 @@ const samples: readonly Sample[] = [
  */
 export async function addSampleBoard(
   peer: Peer,
+  teams: Boards,
   cardCount: number,
   patiently: Patiently
 ): Promise<void> {
-  if ((await patiently(() => boardsOf(peer, 'ada').keys({ r: 2 }))).length > 0) return
+  if ((await patiently(() => teams.all.entries({ r: 2, limit: 1 }))).entries.length > 0) return
   const board = newId()
-  const shares = ['ben', 'cyd'].map(member => shareOf(0, member, true))
-  for (const list of [allBoards(peer), ...accounts.map(({ id }) => boardsOf(peer, id))])
-    await patiently(() => list.put(board, { name: 'Sample shop launch', owner: 'ada', shares }))
+  await patiently(() => teams.found('ada', 'Sample shop launch', { id: board }))
+  await patiently(() => teams.add(board, ['ben', 'cyd'], 'member'))
 
   const all = [
     ...samples,
@@ -94,14 +85,11 @@ async function addComments(
   patiently: Patiently
 ): Promise<void> {
   for (let number = 1; number <= 12; number++) {
-    const timeMs = Date.now() - (13 - number) * 3_600_000
     const comment = {
-      author: accounts[number % 3]?.id ?? '',
       text: `Sample comment ${number}`,
-      writtenAt: new Date(timeMs).toISOString(),
-      isRemoved: false
+      writtenAt: new Date(Date.now() - (13 - number) * 3_600_000).toISOString()
     }
-    const id = newId(timeMs)
+    const id = ownId(accounts[number % 3]?.id ?? '')
     await patiently(() => commentsOf(peer, board, card).put(id, comment))
   }
 }

@@ -6,7 +6,7 @@
  */
 import { useEntries } from 'dynamesh/react'
 import { lazy, Suspense, useDeferredValue, useMemo, useState } from 'react'
-import { allCards, membersOf, type Board } from '../../model.ts'
+import { allCards, type Board } from '../../model.ts'
 import { useBoardSession } from '../state/session.ts'
 import { wordsOf } from '../state/problem.ts'
 import { Columns } from './columns.tsx'
@@ -17,53 +17,39 @@ const CardDialog = lazy(async () => ({
   default: (await import('../card/card-dialog.tsx')).CardDialog
 }))
 
-export function BoardView({
-  id,
-  board,
-  openCard
-}: {
-  id: string
-  board: Board
-  openCard: string | undefined
-}) {
+export function BoardView({ board, openCard }: { board: Board; openCard: string | undefined }) {
+  const { id } = board
   const { peer } = useBoardSession()
   const cards = useMemo(() => allCards(peer).in(id), [peer, id])
   const { entries, isKnown, from, error } = useEntries(cards)
+  // A board that was made here has nothing to wait for, also offline.
+  const [isMadeHere] = useState(board.isNew)
   // React makes a deferred draw in slices, and the first one has to sort all cards.
-  const isDrawn = useDeferredValue(isKnown) && isKnown
+  const isDrawn = (useDeferredValue(isKnown) && isKnown) || isMadeHere
   const [search, setSearch] = useState('')
   const card = entries.find(entry => entry.id === openCard)
-  // A board that has just been shared is listed a moment before the ticket for it comes.
-  const reason = error === undefined || error.code === 'ERR_FORBIDDEN' ? 'Loading…' : wordsOf(error)
   return (
     <>
       <header className='board-head'>
         <h1>{board.name}</h1>
         {isKnown && from === 'kept' && <span className='pill'>Offline copy</span>}
-        <WhoIsHere board={id} />
+        <WhoIsHere room={cards.list} />
         <input
           type='search'
           aria-label='Find a card'
           placeholder='Find a card'
           onChange={event => setSearch(event.target.value)}
         />
-        <Sharing id={id} board={board} />
+        <Sharing board={board} />
       </header>
       {isDrawn ? (
         <Columns board={id} cards={cards} entries={entries} search={search} />
       ) : (
-        <p className='note'>{reason}</p>
+        <p className='note'>{wordsOf(error ?? 'Loading…')}</p>
       )}
       <Suspense>
         {card && (
-          <CardDialog
-            key={card.id}
-            board={id}
-            members={membersOf(board)}
-            cards={cards}
-            entries={entries}
-            card={card}
-          />
+          <CardDialog key={card.id} board={board} cards={cards} entries={entries} card={card} />
         )}
       </Suspense>
     </>

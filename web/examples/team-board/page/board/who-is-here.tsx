@@ -4,13 +4,12 @@
  * @jsxImportSource react
  */
 import { usePresence } from 'dynamesh/react'
-import { roomOf } from '../../model.ts'
 import { Avatar } from '../parts/avatar.tsx'
 import { useBoardSession } from '../state/session.ts'
 
-export function WhoIsHere({ board }: { board: string }) {
+export function WhoIsHere({ room }: { room: string }) {
   const { peer, user } = useBoardSession()
-  const visitors = usePresence(peer, roomOf(board), { name: user })
+  const visitors = usePresence(peer, room, { name: user })
   return (
     <div className='who-is-here' role='group' aria-label='Here now'>
       <span className='soft'>Here now</span>

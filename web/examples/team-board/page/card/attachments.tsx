@@ -6,8 +6,7 @@
 import type { FileReference } from 'dynamesh/files'
 import { useFile } from 'dynamesh/files/react'
 import { useEntries } from 'dynamesh/react'
-import { attachmentsOf, fileGroupOf } from '../../attachments.ts'
-import { newId } from '../../model.ts'
+import { allCards, attachmentsOf, newId } from '../../model.ts'
 import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
@@ -16,7 +15,7 @@ export function Attachments({ board, card }: { board: string; card: string }) {
   const attachments = attachmentsOf(peer, board, card)
   const { entries } = useEntries(attachments)
   const attach = async (chosen: File): Promise<void> => {
-    const file = await files.add(fileGroupOf(board), chosen)
+    const file = await files.add(allCards(peer).in(board).list, chosen)
     await attachments.put(newId(), { name: chosen.name, file })
   }
   return (

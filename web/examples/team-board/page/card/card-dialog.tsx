@@ -6,10 +6,17 @@
  */
 import type { DataTypeCollection, Entry } from 'dynamesh'
 import { move } from 'dynamesh/order'
+import { useMembers } from 'dynamesh/teams/react'
 import { deleteDoc } from 'dynamesh/yjs'
 import { accountOf } from '../../accounts.ts'
-import { attachmentsOf } from '../../attachments.ts'
-import { columns, descriptionOf, labels, type Card } from '../../model.ts'
+import {
+  attachmentsOf,
+  columns,
+  descriptionOf,
+  labels,
+  type Board,
+  type Card
+} from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useBoardSession } from '../state/session.ts'
 import { attempt, isNotKnownYet } from '../state/problem.ts'
@@ -21,21 +28,16 @@ import { Comments } from './comments.tsx'
 import { Description } from './description.tsx'
 
 interface CardDialogProps {
-  board: string
-  members: readonly string[]
+  board: Board
   cards: DataTypeCollection<Card>
   entries: readonly Entry<Card>[]
   card: Entry<Card>
 }
 
-export function CardDialog({
-  board,
-  members,
-  cards,
-  entries,
-  card: { id, value }
-}: CardDialogProps) {
+export function CardDialog({ board: team, cards, entries, card: { id, value } }: CardDialogProps) {
   const { peer, actions } = useBoardSession()
+  const board = team.id
+  const members = useMembers(team).members.map(({ user }) => user)
   const edit = (change: Partial<Card>) =>
     attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
@@ -44,7 +46,7 @@ export function CardDialog({
     // Offline, the text and the attachments that the device has never read stay on the servers.
     for (const deletion of [
       attachmentsOf(peer, board, id).clear(),
-      deleteDoc(peer, descriptionOf(board, id))
+      deleteDoc(peer, descriptionOf(peer, board, id))
     ])
       attempt(
         deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
@@ -86,7 +88,7 @@ export function CardDialog({
       </div>
       <Description board={board} card={id} />
       <Attachments board={board} card={id} />
-      <Comments board={board} card={id} />
+      <Comments board={team} card={id} />
       <details className='danger'>
         <summary>Delete this card…</summary>
         <button onClick={remove}>Delete it, with its description and comments</button>

@@ -15,7 +15,7 @@ export function CardNumber({ board, card }: { board: string; card: string }) {
   if (number !== undefined) return <p className='soft'>Card {number}</p>
   if (!isKnown || waiting.some(each => each.name === 'numberCard' && each.input.card === card))
     return <p className='soft'>Its number is on the way</p>
-  // A card that was added while its board was unshared has got none.
+  // A card that was added while its user was no member has got none.
   const ask = () => attempt(actions.send('numberCard', { board, card }))
   return <button onClick={ask}>Give it a number</button>
 }

@@ -1,13 +1,14 @@
 /**
- * The comments of a card, the newest first. A larger limit keeps what is shown, and loads only the
- * older ones.
+ * The comments of a card, the newest first. They are own entries, so their ids prove their authors.
+ * A larger limit keeps what is shown, and loads only the older ones.
  *
  * @jsxImportSource react
  */
-import { useActions, useEntries } from 'dynamesh/react'
+import { useEntries } from 'dynamesh/react'
+import { authorOf, ownId } from 'dynamesh/teams'
 import { useState } from 'react'
 import { accountOf } from '../../accounts.ts'
-import { commentsOf, newId } from '../../model.ts'
+import { commentsOf, type Board } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
 import { Avatar } from '../parts/avatar.tsx'
 import { useBoardSession } from '../state/session.ts'
@@ -15,43 +16,28 @@ import { attempt } from '../state/problem.ts'
 
 const pageSize = 5
 
-export function Comments({ board, card }: { board: string; card: string }) {
-  const { peer, user, actions } = useBoardSession()
-  const comments = commentsOf(peer, board, card)
+export function Comments({ board, card }: { board: Board; card: string }) {
+  const { peer, user } = useBoardSession()
+  const comments = commentsOf(peer, board.id, card)
   const [limit, setLimit] = useState(pageSize)
   const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })
   const add = (text: string) =>
-    attempt(
-      actions.send('comment', {
-        board,
-        card,
-        id: newId(),
-        text,
-        writtenAt: new Date().toISOString()
-      })
-    )
-  // A comment may be stored before its action is answered, and is then shown once.
-  const waiting = useActions(actions)
-    .waiting.flatMap(({ name, input }) =>
-      name === 'comment' && input.card === card
-        ? { id: `${input.id}:${user}`, value: { ...input, author: user } }
-        : []
-    )
-    .filter(({ id }) => !entries.some(entry => entry.id === id))
-  const shown = entries.filter(({ value }) => !value.isRemoved)
+    attempt(comments.put(ownId(user), { text, writtenAt: new Date().toISOString() }))
   return (
     <section className='comments' aria-label='Comments'>
       <h3>
         Comments{' '}
-        {!(isKnown && isWhole) && <span className='soft'>are not all on this device yet</span>}
+        {!(isKnown && isWhole) && !board.isNew && (
+          <span className='soft'>are not all on this device yet</span>
+        )}
       </h3>
       <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
       <ul>
-        {[...waiting.toReversed(), ...shown].map(({ id, value: { author, text, writtenAt } }) => (
+        {entries.map(({ id, value: { text, writtenAt } }) => (
           <li key={id}>
-            <Avatar user={author} />
+            <Avatar user={authorOf(id) ?? ''} />
             <div>
-              <strong>{accountOf(author)?.name}</strong>{' '}
+              <strong>{accountOf(authorOf(id))?.name}</strong>{' '}
               <time className='soft' dateTime={writtenAt}>
                 {new Date(writtenAt).toLocaleString(undefined, {
                   dateStyle: 'medium',
@@ -60,6 +46,11 @@ export function Comments({ board, card }: { board: string; card: string }) {
               </time>
               <p>{text}</p>
             </div>
+            {board.can('edit', 'comments', id) && (
+              <button className='quiet' onClick={() => attempt(comments.delete(id))}>
+                Delete
+              </button>
+            )}
           </li>
         ))}
       </ul>

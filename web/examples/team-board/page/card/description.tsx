@@ -16,7 +16,7 @@ import { useBoardSession } from '../state/session.ts'
 export function Description({ board, card }: { board: string; card: string }) {
   const { peer, user } = useBoardSession()
   const { name, color } = accountOf(user) as Account
-  const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(board, card), {
+  const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(peer, board, card), {
     user: { name, color, colorLight: `${color}33` }
   })
   const parent = useRef<HTMLDivElement>(null)

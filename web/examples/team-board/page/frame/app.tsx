@@ -3,15 +3,17 @@
  *
  * @jsxImportSource react
  */
-import { useEntries, useStopped } from 'dynamesh/react'
+import { useStopped } from 'dynamesh/react'
+import { useTeams } from 'dynamesh/teams/react'
 import { lazy, Suspense } from 'react'
-import { boardsOf, sharedWith } from '../../model.ts'
+import { rules } from '../../model.ts'
 import { BoardView } from '../board/board-view.tsx'
 import { Problem } from '../parts/problem.tsx'
 import { wordsOf } from '../state/problem.ts'
-import { myCards, useRoute } from '../state/route.ts'
+import { joining, myCards, useRoute } from '../state/route.ts'
 import { SessionContext, useBoardSession, type BoardSession } from '../state/session.ts'
 import { Stopped } from './crash.tsx'
+import { Invitation } from './invitation.tsx'
 import { Navigation } from './navigation.tsx'
 import { Refusals } from './refusals.tsx'
 import { TopBar } from './top-bar.tsx'
@@ -30,9 +32,7 @@ export function App({ session }: { session: BoardSession }) {
 }
 
 function Workspace() {
-  const { peer, user } = useBoardSession()
-  const { entries, isKnown, error } = useEntries(boardsOf(peer, user))
-  const boards = sharedWith(user, entries)
+  const { teams: boards, isKnown, error, found, join } = useTeams(useBoardSession(), rules)
   const { board: open = boards[0]?.id, card } = useRoute()
   const board = boards.find(({ id }) => id === open)
   const absence =
@@ -40,16 +40,15 @@ function Workspace() {
   return (
     <div className='workspace'>
       <TopBar />
-      <Navigation boards={boards} open={open} />
+      <Navigation boards={boards} open={open} found={found} />
       <main>
         <Problem />
         <Refusals />
         <Suspense>
           {open === myCards && <MyCards boards={boards} />}
-          {board !== undefined && (
-            <BoardView key={board.id} id={board.id} board={board.value} openCard={card} />
-          )}
-          {board === undefined && open !== myCards && (
+          {open === joining && <Invitation key={card} code={card ?? ''} join={join} />}
+          {board !== undefined && <BoardView key={board.id} board={board} openCard={card} />}
+          {board === undefined && open !== myCards && open !== joining && (
             <p className='note'>{isKnown ? absence : wordsOf(error ?? 'Loading…')}</p>
           )}
         </Suspense>

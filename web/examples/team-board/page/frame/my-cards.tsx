@@ -3,8 +3,8 @@
  *
  * @jsxImportSource react
  */
-import type { Entry } from 'dynamesh'
 import { useEntries } from 'dynamesh/react'
+import { userGroup } from 'dynamesh/teams'
 import { useState } from 'react'
 import { allMyCards, type Board } from '../../model.ts'
 import { Label } from '../parts/label.tsx'
@@ -13,9 +13,9 @@ import { linkTo } from '../state/route.ts'
 
 const pageSize = 50
 
-export function MyCards({ boards }: { boards: readonly Entry<Board>[] }) {
+export function MyCards({ boards }: { boards: readonly Board[] }) {
   const { peer, user } = useBoardSession()
-  const { entries, isKnown } = useEntries(allMyCards(peer).in(user))
+  const { entries, isKnown } = useEntries(allMyCards(peer).in(userGroup(user)))
   const cards = entries.toSorted((a, b) => (a.value.title < b.value.title ? -1 : 1))
   const [shown, setShown] = useState(pageSize)
   return (
@@ -33,7 +33,7 @@ export function MyCards({ boards }: { boards: readonly Entry<Board>[] }) {
               <strong>{card.title}</strong>
               <Label name={card.label} />
               <span className='soft'>
-                {boards.find(board => board.id === card.board)?.value.name} · {card.column}
+                {boards.find(board => board.id === card.board)?.name} · {card.column}
               </span>
             </a>
           </li>

@@ -1,5 +1,5 @@
 /**
- * Work that was refused, as after the unsharing of a board. It is kept until the user decides.
+ * Work that was refused, as after a member is removed. It is kept until the user decides.
  *
  * @jsxImportSource react
  */
@@ -38,14 +38,11 @@ export function Refusals() {
 
 /** Quotes what the user wrote, so that they can copy it. */
 function describe(problem: SessionProblem<BoardActions>): string {
-  if (problem.kind === 'action')
-    return problem.action.name === 'comment'
-      ? `Your comment was “${problem.action.input.text}”.`
-      : ''
   if (problem.kind !== 'write') return ''
   const [bytes] = problem.write.values
   if (bytes === undefined) return 'A deletion'
   const [readable] = readableValues([bytes])
   if (readable?.kind !== 'entry') return 'A change to a description'
-  return `The card “${(readable.value as Partial<Card>).title ?? ''}”`
+  const { title = '', text } = readable.value as Partial<Card> & { text?: string }
+  return text === undefined ? `The card “${title}”` : `Your comment was “${text}”.`
 }

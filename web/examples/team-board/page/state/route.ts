@@ -1,7 +1,8 @@
-/** What is open, as the address has it: `#mine`, `#BOARD`, or `#BOARD/CARD`. */
+/** What is open, as the address has it: `#mine`, `#join/CODE`, `#BOARD`, or `#BOARD/CARD`. */
 import { useSyncExternalStore } from 'react'
 
 export const myCards = 'mine'
+export const joining = 'join'
 
 export const linkTo = (...ids: readonly string[]): string =>
   `#${ids.map(encodeURIComponent).join('/')}`

@@ -1,8 +1,7 @@
 /** The session of the user who is logged in, for all components below `App`. */
 import type { Session, SessionOptions } from 'dynamesh/session'
 import { createContext, use } from 'react'
-import { fileBytesMax } from '../../attachments.ts'
-import { cluster } from '../../model.ts'
+import { cluster, fileBytesMax } from '../../model.ts'
 import type { BoardActions } from '../../server/rules.ts'
 
 export type BoardSession = Session<BoardActions>
