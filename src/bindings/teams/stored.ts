@@ -45,6 +45,7 @@ export type Membership = Required<TeamRow> & { readonly id: string }
 export const teamListName = '@team'
 export const userListName = '@teams-of'
 export const erasingListName = '@teams-erasing'
+export const allTeamsListName = '@teams-all'
 export const aboutId = '@about'
 /** The version of this row of a user's list is her generation. */
 export const generationId = '@generation'
@@ -68,7 +69,7 @@ export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =
   versioned<TeamRow>(peer, userListName).in(userGroup(user))
 
 export const allTeamsOf = (peer: Peer): CodecCollection<TeamSummary & Versioned> =>
-  versioned(peer, '@teams-all')
+  versioned(peer, allTeamsListName)
 
 /** The deleted teams whose lists and files are not erased yet. */
 export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>

@@ -5,6 +5,7 @@
 import { userGroup } from '../../bindings/teams/ids.ts'
 import {
   aboutId,
+  allTeamsListName,
   erasingListName,
   teamListName,
   userListName
@@ -67,7 +68,9 @@ export async function returningTeam(
   const ofUsers = await read(
     members.map(({ user }) => keyBytes([listOfParts([userListName, userGroup(user)]), team]))
   )
-  const version = [...about, ...ofTeam, ...ofUsers].reduce(
+  const ofAll = await read([keyBytes([allTeamsListName, team])])
+  const listed = members.map(({ user, role }) => ({ user, role }))
+  const version = [...about, ...ofAll, ...ofTeam, ...ofUsers].reduce(
     (highest, { siblings }) => Math.max(highest, (newestRowOf(siblings)?.version ?? 0) + 1),
     Date.now()
   )
@@ -79,10 +82,11 @@ export async function returningTeam(
     }))
   return {
     name,
-    members: members.map(({ user, role }) => ({ user, role })),
+    members: listed,
     rounds: [
       writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
       writes(ofTeam, at => ({ user: members[at]?.user, role: members[at]?.role })),
+      writes(ofAll, () => ({ name, members: listed })),
       writes(about, () => ({ name, invitations: [] }))
     ]
   }

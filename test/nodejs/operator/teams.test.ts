@@ -91,6 +91,9 @@ test('a deleted team comes back to its page with members and photos, and lives o
     files: 1,
     team: { name: 'Our flat', members: { length: 2 } }
   })
+  expect((await mesh.teams.all.entries()).entries).toMatchObject([
+    { id, value: { name: 'Our flat', members: { length: 2 } } }
+  ])
   const team = await teamOf(page, id, 'admin')
   const back = (await contentsOf(expenses))['paint']?.photo as FileReference
   expect(await (await ben.files.get(back)).text()).toBe('receipt')
