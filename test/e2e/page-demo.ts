@@ -67,8 +67,12 @@ export interface Tab {
   readonly complaints: string[]
 }
 
-/** Opens the page in a new tab and waits until its peer runs. */
-export async function openTab(context: BrowserContext, url: string): Promise<Tab> {
+/** Opens the page in a new tab and waits for a heading, by default that of a running peer. */
+export async function openTab(
+  context: BrowserContext,
+  url: string,
+  heading = 'Members'
+): Promise<Tab> {
   const page = await context.newPage()
   const complaints = listen(page)
   await page.addInitScript(() => {
@@ -77,7 +81,7 @@ export async function openTab(context: BrowserContext, url: string): Promise<Tab
     )
   })
   await page.goto(url)
-  await page.getByRole('heading', { name: 'Members' }).waitFor()
+  await page.getByRole('heading', { name: heading }).waitFor()
   return { page, complaints }
 }
 

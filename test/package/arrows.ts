@@ -136,6 +136,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'support/json-faults.ts',
     'support/key-input.ts',
     'support/same-data.ts',
+    'support/user-name.ts',
     'store/collections/formats.ts',
     'store/collections/json-codec.ts',
     'store/collections/data-types/actors.ts',
@@ -189,7 +190,10 @@ function pageMay(file: string, specifier: string): boolean {
   if (file.startsWith('web/site/') && specifier.startsWith('node:')) return true
   if (!specifier.startsWith('.'))
     return (file.startsWith('web/examples/') ? examplePackages : pagePackages).test(specifier)
-  return posix.join(posix.dirname(file), specifier).startsWith('web/')
+  const path = posix.join(posix.dirname(file), specifier)
+  // The console is the page of a command, and shares the types of its questions with that command.
+  if (file === 'web/console/command.ts' && path === 'src/cli/console/questions.ts') return true
+  return path.startsWith('web/')
 }
 
 function layerMay(layer: string, file: string, specifier: string): boolean {

@@ -13,6 +13,8 @@ export interface TestTerminalOptions {
   readonly isTerminal?: boolean
   readonly folder?: string
   readonly interrupted?: AbortSignal
+  /** Gets each printed text at once, for a command that keeps running. */
+  readonly onPrint?: (text: string) => void
 }
 
 /** The output and exit code of a program. */
@@ -41,7 +43,10 @@ export async function runCommand(
     folder: options.folder ?? process.cwd(),
     environment: {},
     interrupted: options.interrupted ?? new AbortController().signal,
-    print: async text => void output.push(Buffer.from(`${printableLines(text)}\n`)),
+    print: async text => {
+      output.push(Buffer.from(`${printableLines(text)}\n`))
+      options.onPrint?.(text)
+    },
     printBytes: async bytes => void output.push(Buffer.from(bytes)),
     redraw: line => void (options.isTerminal === true ? notes.push(`\r${line}`) : 0),
     note: text => void notes.push(`${printableLines(text)}\n`),

@@ -1,8 +1,9 @@
 /**
- * The page's side of `dynamesh browse`: its pass, its questions to the command, and the peer that
- * it starts with the answers.
+ * The page's side of `dynamesh browse`: its questions to the command, and the peer that it starts
+ * with the answers.
  */
 import { createPeer, type PeerOptions } from 'dynamesh'
+import { passHeaders } from '../model/pass.ts'
 import type { Started } from '../model/start-peer.ts'
 
 export type NameKind = 'lists' | 'keys'
@@ -12,16 +13,6 @@ export interface NamesPage {
   readonly next?: string
   /** False if some partition has no owner that answered. */
   readonly isWhole: boolean
-}
-
-const passKey = 'dynamesh:pass'
-
-/** Moves the pass from the address into this tab's session, so that a shared screen lacks it. */
-export function takePass(): void {
-  const pass = new URLSearchParams(location.hash.slice(1)).get('pass')
-  if (pass === null) return
-  sessionStorage.setItem(passKey, pass)
-  history.replaceState(history.state, '', location.pathname + location.search)
 }
 
 export function askNames(
@@ -53,7 +44,7 @@ export async function startVisitor(): Promise<Started> {
 }
 
 async function ask<Answer>(route: string, signal: AbortSignal | null): Promise<Answer> {
-  const headers = { authorization: `Bearer ${sessionStorage.getItem(passKey) ?? ''}` }
+  const headers = passHeaders()
   const response = await fetch(`./browse/${route}`, { headers, signal }).catch(() => undefined)
   const body: unknown = await response?.json().catch(() => undefined)
   if (response?.ok === true) return body as Answer

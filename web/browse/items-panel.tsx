@@ -7,7 +7,7 @@ import { valuesLine } from '../model/readable.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { PlainText } from '../view/plain-text.tsx'
 import { NameRow } from './name-row.tsx'
-import { PageButtons, usePaging } from './pages.tsx'
+import { PageButtons, usePaging } from '../view/pages.tsx'
 
 const itemsShownMax = 50
 

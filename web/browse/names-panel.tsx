@@ -7,7 +7,7 @@ import { errorWords } from '../model/error-words.ts'
 import { keyOfBytes, keyOfText, type KeyName } from '../model/key-name.ts'
 import { askNames, type NameKind, type NamesPage } from './command.ts'
 import { NameRow } from './name-row.tsx'
-import { PageButtons, usePaging } from './pages.tsx'
+import { PageButtons, usePaging } from '../view/pages.tsx'
 
 interface NamesPanelProps {
   readonly kind: NameKind
@@ -19,7 +19,9 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
   const paging = usePaging<string>()
   const [readings, setReadings] = useState(0)
   const { page, problem } = useNames(kind, paging.cursor, readings)
-  const names = (page?.names ?? []).map(bytes => keyOfBytes(Uint8Array.from(bytes)))
+  const [showsInternal, setShowsInternal] = useState(false)
+  const all = (page?.names ?? []).map(bytes => keyOfBytes(Uint8Array.from(bytes)))
+  const names = all.filter(({ text }) => showsInternal || !/^@|:@yjs/.test(text))
   const title = kind === 'lists' ? 'Lists' : 'Keys'
   return (
     <section class='panel' aria-label={title}>
@@ -31,7 +33,7 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
       </div>
       {kind === 'lists' && <ListForm onOpen={onOpen} />}
       {page === undefined && <p class='empty'>{problem ?? 'Reading…'}</p>}
-      {page?.isWhole === true && names.length === 0 && (
+      {page?.isWhole === true && all.length === 0 && (
         <p class='empty'>{page.next === undefined ? 'None.' : 'None on this page.'}</p>
       )}
       <ul class='keys'>
@@ -44,6 +46,11 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
           />
         ))}
       </ul>
+      {names.length < all.length && (
+        <button type='button' class='link-button' onClick={() => setShowsInternal(true)}>
+          Show {all.length - names.length} internal
+        </button>
+      )}
       {page?.isWhole === false && (
         <p class='fine'>
           Some may be missing: their servers did not answer, or are of release 0.1.0.

@@ -8,6 +8,7 @@ import { keyOfBytes, type KeyName } from '../model/key-name.ts'
 import { valuesLine } from '../model/readable.ts'
 import { useLive } from '../model/use-live.ts'
 import { usePeerView } from '../model/use-peer.ts'
+import { useWarningAtClose } from '../model/use-warning-at-close.ts'
 import { NameRow } from './name-row.tsx'
 
 const writesShownMax = 50
@@ -54,12 +55,4 @@ function useOutbox(peer: Peer, signs: readonly unknown[]): readonly UnsentWrite[
   // The read fails only when the peer has stopped, which ends the page.
   useEffect(() => void peer.outbox().then(setWrites, () => undefined), [peer, ...signs])
   return writes
-}
-
-function useWarningAtClose(hasUnsent: boolean): void {
-  useEffect(() => {
-    const warn = (event: Event): void => event.preventDefault()
-    if (hasUnsent) window.addEventListener('beforeunload', warn)
-    return () => window.removeEventListener('beforeunload', warn)
-  }, [hasUnsent])
 }

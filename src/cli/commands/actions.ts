@@ -1,15 +1,12 @@
 /** `dynamesh actions`: lists stuck actions, ends them, and pauses the back ends. */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
-import { operateActions, type ActionsOperator, type StuckAction } from '../../entry/actions.ts'
-import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
-import type { Access } from '../access/access.ts'
+import type { StuckAction } from '../../entry/actions.ts'
+import { operatorOf } from '../access/actions-operator.ts'
 import { withAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
-import { decodeUtf8, printable, printableJson } from '../../support/escape.ts'
+import { printable, printableJson } from '../../support/escape.ts'
 import { pairs } from '../terminal/table.ts'
 
 const outcomes = {
@@ -64,31 +61,6 @@ export const actionsCommand: Command = {
     await terminal.print(invocation.switch('json') ? printableJson(result, 2) : text)
     return exitCode.ok
   }
-}
-
-async function operatorOf(access: Access): Promise<ActionsOperator> {
-  const ring = await access.ring()
-  return operateActions({
-    ring: () => ring,
-    get: (key, options) => access.get(keyBytes(key), options),
-    put: (key, context, value, options) =>
-      access.put(keyBytes(key), context, encodeUtf8(value), options),
-    delete: (key, context, options) => access.delete(keyBytes(key), context, options),
-    range: async (list, { r, sloppy, limit }) => {
-      const items: ListItem[] = []
-      for await (const page of access.range(encodeUtf8(list), { r, sloppy, limit }))
-        items.push(...page.items)
-      const entries = items.map(({ item, siblings }) => ({
-        itemText: decodeUtf8(item),
-        values: siblings.flatMap(({ value }) => value ?? [])
-      }))
-      return { entries }
-    }
-  })
-}
-
-function keyBytes(key: string | readonly [list: string, item: string]): Uint8Array {
-  return typeof key === 'string' ? encodeUtf8(key) : itemKey(encodeUtf8(key[0]), encodeUtf8(key[1]))
 }
 
 function listText(stuck: readonly StuckAction[], isPaused: boolean): string {

@@ -1,28 +1,36 @@
-/** `dynamesh browse`: the page, opened on a cluster of one's own to look at its data. */
+/** `dynamesh browse`: a console for the data of an app, or a page that joins a cluster as a peer. */
 import { StoreError } from '../../core/errors.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { joinedPeer, leave } from '../access/client-peer.ts'
+import { withAccess } from '../access/open-access.ts'
 import { clusterKey, entryOptions } from '../access/secrets.ts'
-import { browseRoutes, createPass, pageAddresses, type Browsed } from '../demo/browse-routes.ts'
+import { consoleAnswer, type Change } from '../console/routes.ts'
+import { pageAddresses, peerPageAnswer, type Browsed } from '../demo/browse-routes.ts'
 import { pageFolder } from '../demo/page-folder.ts'
 import { openPageServer } from '../demo/page-port.ts'
+import { behindPass, createPass, type BrowseAnswer } from '../demo/pass.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
-import { clusterFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { modelFlags, modelOf } from '../model/load-model.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { printableJson } from '../../support/escape.ts'
 import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
 
 export const browseCommand: Command = {
   name: 'browse',
-  summary: 'Look at the data of a cluster in a browser.',
+  summary: 'Look at the data of an app in a browser, and edit it.',
   description: [
-    'Serves the page to this machine only, and prints its link. The page shows the lists and keys of the cluster, their values and siblings, and its own outbox. It owns no partition, and keeps nothing on the disk.',
-    'Whoever has the link can read and write everything from this machine, until the command ends.'
+    'Serves a console to this machine only, and prints its link. It shows each list as a table, finds an id, and lists the stuck actions. With --model, entries are read as the app reads them.',
+    "It only reads, unless --edit is given. It then adds, edits and deletes the entries of the model's collections, and retries or abandons actions. Each change is printed.",
+    'With --join, and with none of --model, --edit and --console, the page joins the cluster as a peer. It shows siblings, members and its own outbox, and whoever has its link can read and write everything.'
   ],
   arguments: [],
   flags: {
-    ...clusterFlags,
+    ...modelFlags,
+    edit: { kind: 'switch', help: 'Let the console write.' },
+    console: { kind: 'switch', help: 'With --join, serve the console also without a model.' },
+    ...accessFlags,
     port: {
       kind: 'integer',
       value: 'PORT',
@@ -33,6 +41,8 @@ export const browseCommand: Command = {
     ...commonFlags
   },
   examples: [
+    ['dynamesh browse --data data --model model.ts', 'the app that runs on this folder'],
+    ['dynamesh browse --data data --model model.ts --edit', 'the same, to correct an entry'],
     [
       'dynamesh browse --cluster shop --join ADDR --secret-file shop.secret',
       'a cluster with a secret'
@@ -43,21 +53,57 @@ export const browseCommand: Command = {
     ]
   ],
   run: async (invocation, terminal) => {
-    const cluster = invocation.text('cluster')
-    if (cluster === undefined || !invocation.has('join'))
-      throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
-    const folder = await pageFolder()
-    if (folder === undefined)
-      throw new StoreError('ERR_IO', 'The page is not built. `npm run build` builds it.')
-    const entry = await pageEntry(invocation, terminal, cluster)
-    const peer = await joinedPeer(invocation, terminal, cluster)
-    try {
-      await serve(folder, { peer, join: invocation.list('join'), ...entry }, invocation, terminal)
-    } finally {
-      await leave(peer)
-    }
+    const isPeer =
+      invocation.has('join') &&
+      !['model', 'data'].some(flag => invocation.has(flag)) &&
+      !['edit', 'console'].some(flag => invocation.switch(flag))
+    await (isPeer ? servePeerPage : serveConsole)(invocation, terminal)
     return exitCode.ok
   }
+}
+
+/** The page gets neither a secret nor a ticket, so it can do only what the routes allow. */
+async function serveConsole(invocation: Invocation, terminal: Terminal): Promise<void> {
+  const [folder, model] = [await builtPage(), await modelOf(invocation, terminal)]
+  const mayEdit = invocation.switch('edit')
+  if (mayEdit && model === undefined)
+    terminal.note("Without the app's --model FILE, no entry can be edited.")
+  const onChange = (change: Change): void => {
+    const { event, list, user, id } = change
+    const text = `${event} ${printableJson([list ?? user, id])}`
+    // The change is made, also if nobody reads the output any more.
+    terminal.print(invocation.switch('json') ? printableJson(change) : text).catch(() => undefined)
+  }
+  await withAccess(invocation, terminal, async access => {
+    const { cluster } = await access.status()
+    const answer = consoleAnswer({ access, cluster, model, mayEdit, onChange })
+    await serve({ folder, mode: 'console', answer }, invocation, terminal)
+  })
+}
+
+async function servePeerPage(invocation: Invocation, terminal: Terminal): Promise<void> {
+  const cluster = invocation.text('cluster')
+  if (cluster === undefined)
+    throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
+  const [folder, entry] = [await builtPage(), await pageEntry(invocation, terminal, cluster)]
+  const peer = await joinedPeer(invocation, terminal, cluster)
+  try {
+    const browsed = { peer, join: invocation.list('join'), ...entry }
+    if (pageAddresses(browsed).length === 0)
+      throw new StoreError(
+        'ERR_NETWORK',
+        'No server of this cluster has a WebSocket address, and a page needs one. Start one with --ws-port, or add --console.'
+      )
+    await serve({ folder, mode: 'browse', answer: peerPageAnswer(browsed) }, invocation, terminal)
+  } finally {
+    await leave(peer)
+  }
+}
+
+async function builtPage(): Promise<string> {
+  const folder = await pageFolder()
+  if (folder !== undefined) return folder
+  throw new StoreError('ERR_IO', 'The page is not built. `npm run build` builds it.')
 }
 
 /** How the page gets in. */
@@ -75,25 +121,26 @@ async function pageEntry(
   }
 }
 
+interface Served {
+  readonly folder: string
+  /** The word in the link that tells the page what it is. */
+  readonly mode: 'console' | 'browse'
+  readonly answer: BrowseAnswer
+}
+
 async function serve(
-  folder: string,
-  browsed: Browsed,
+  { folder, mode, answer }: Served,
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  if (pageAddresses(browsed).length === 0)
-    throw new StoreError(
-      'ERR_NETWORK',
-      'No server of this cluster has a WebSocket address, and a page needs one. Start one with --ws-port.'
-    )
   const pass = createPass()
   // By default the port is new each time, so that no service worker of another app on localhost can
   // answer for the page.
   const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
-    routes: browseRoutes(browsed, pass)
+    routes: behindPass(pass, answer)
   })
   try {
-    const url = `http://localhost:${server.port}/?browse#pass=${pass}`
+    const url = `http://localhost:${server.port}/?${mode}#pass=${pass}`
     await terminal.print(
       invocation.switch('json')
         ? printableJson({ event: 'ready', url })

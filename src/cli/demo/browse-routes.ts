@@ -1,20 +1,14 @@
 /**
- * What the page asks of `dynamesh browse`: how to join the cluster, a ticket, and the names of
- * lists and keys.
- *
- * Other users of this machine can reach a port on loopback too. So each request must have the pass,
- * which is made for one run of the command. The page finds it after the `#` of its address, a part
- * that browsers do not send.
+ * What the page asks of `dynamesh browse` if it joins as a peer: how to join the cluster, a ticket,
+ * and the names of lists and keys.
  */
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { IncomingMessage, ServerResponse } from 'node:http'
 import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../core/errors.ts'
 import { keyBytesMax } from '../../core/limits.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { storedNames } from '../../store/operations/stored-names.ts'
-import type { PageRoutes } from './page-server.ts'
+import type { BrowseAnswer } from './pass.ts'
 
 /** The cluster that is browsed. */
 export interface Browsed {
@@ -30,34 +24,8 @@ export interface Browsed {
   readonly ticketFor: ((peerId: string) => string) | undefined
 }
 
-export function createPass(): string {
-  return randomBytes(24).toString('base64url')
-}
-
-export function browseRoutes(browsed: Browsed, pass: string): PageRoutes {
-  return async (request, response) => {
-    if (!hasPass(request, pass))
-      return send(response, 401, {
-        code: 'ERR_NOT_ADMITTED',
-        message: 'Open the whole link that `dynamesh browse` has printed.'
-      })
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
-    try {
-      send(
-        response,
-        200,
-        await answer(browsed, new URL(request.url ?? '', 'http://localhost'), gone.signal)
-      )
-    } catch (error) {
-      if (isStoreError(error))
-        send(response, error.code === 'ERR_NOT_FOUND' ? 404 : 400, {
-          code: error.code,
-          message: error.message
-        })
-      else send(response, 500, { code: 'ERR_INTERNAL', message: 'The command could not answer.' })
-    }
-  }
+export function peerPageAnswer(browsed: Browsed): BrowseAnswer {
+  return ({ url = '' }, signal) => answer(browsed, new URL(url, 'http://localhost'), signal)
 }
 
 /** The addresses by which a page can join. A page speaks WebSockets, and no TCP. */
@@ -104,17 +72,4 @@ function cursorOf(text: string | null): Uint8Array | undefined {
   if (bytes === undefined || bytes.length > keyBytesMax)
     throw new StoreError('ERR_OPTIONS', '`after` is not the `next` of a page.')
   return bytes
-}
-
-function hasPass({ headers }: IncomingMessage, pass: string): boolean {
-  const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return timingSafeEqual(digestOf(headers.authorization ?? ''), digestOf(`Bearer ${pass}`))
-}
-
-function send(response: ServerResponse, status: number, body: object): void {
-  response.writeHead(status, {
-    'content-type': 'application/json; charset=utf-8',
-    'cache-control': 'no-store'
-  })
-  response.end(JSON.stringify(body))
 }

@@ -124,20 +124,20 @@ async function respond(
   if (!isOwnPage(request))
     return refuse(response, 403, 'This server answers its own page only, at localhost.')
   const path = pathOf(request.url ?? '/')
+  if (typeof source === 'object' && path?.startsWith('/browse/') === true)
+    return source.routes(request, response)
   const isHead = request.method === 'HEAD'
   if (request.method !== 'GET' && !isHead)
     return refuse(response, 405, 'This server takes GET and HEAD.')
   if (typeof source === 'function' && path === '/dynamesh.json')
     return sendConfig(response, source(), isHead)
-  if (typeof source === 'object' && path?.startsWith('/browse/') === true)
-    return source.routes(request, response)
   if (path === undefined) return refuse(response, 400, 'The path is not acceptable.')
   await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
 }
 
 /**
  * False for cross-origin requests, DNS rebinding and proxies. Each could bring the cluster's secret
- * to somebody elsewhere.
+ * or its data to somebody elsewhere, or write in the operator's name.
  */
 function isOwnPage({ headers, socket }: IncomingMessage): boolean {
   if (proxyHeaderAmong(Object.keys(headers)) !== undefined) return false

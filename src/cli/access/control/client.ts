@@ -75,7 +75,7 @@ export async function controlClient(
       }
       return { durable }
     },
-    lists: async after => (await ask('lists', { after })) as ListNames,
+    lists: async (after, _signal, kind) => (await ask('lists', { after, kind })) as ListNames,
     keys: range => listKeys(socket, range, over),
     range: (list, { from, to, ...options }) => {
       const bounds = { from: from && toBase64Url(from), to: to && toBase64Url(to) }

@@ -10,7 +10,7 @@ import {
   type PartitionRange,
   type RepairProgress
 } from '../../../store/operations/range-repair.ts'
-import { storedNames } from '../../../store/operations/stored-names.ts'
+import { storedNames, type NameKind } from '../../../store/operations/stored-names.ts'
 import { topKeys, type TopKeys, type TopOptions } from '../../../store/operations/top-keys.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { keyText, printableJson } from '../../../support/escape.ts'
@@ -46,16 +46,17 @@ export interface ListNames {
 }
 
 export interface RingTools {
-  lists(after: string | undefined, signal: AbortSignal): Promise<ListNames>
+  /** With the kind `keys`, it gives the plain keys. */
+  lists(after: string | undefined, signal: AbortSignal, kind?: NameKind): Promise<ListNames>
   top(options: TopOptions, signal: AbortSignal): Promise<TopReport>
   repair(range: PartitionRange, signal: AbortSignal): AsyncIterable<RepairProgress>
 }
 
 export function ringTools(peer: Peer): RingTools {
   return {
-    lists: async (after, signal) => {
+    lists: async (after, signal, kind = 'lists') => {
       const start = after === undefined ? undefined : fromHex(after)
-      const { names, next, isWhole } = await storedNames(peer, 'lists', start, signal)
+      const { names, next, isWhole } = await storedNames(peer, kind, start, signal)
       return {
         names: names.flatMap(name => decodeUtf8(name) ?? []),
         next: next && toHex(next),

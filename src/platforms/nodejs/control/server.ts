@@ -110,7 +110,10 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   putMany: async ({ peer, head, bytes, signal, response }) =>
     sendJson(response, await putMany(peer, decodeWrites(head, bytes), optionsOf(head, signal))),
   lists: async ({ peer, head, signal, response }) =>
-    sendJson(response, await peer.lists(textField(head, 'after'), signal)),
+    sendJson(
+      response,
+      await peer.lists(textField(head, 'after'), signal, head['kind'] === 'keys' ? 'keys' : 'lists')
+    ),
   keys: streamKeys,
   range: streamRange,
   changes: streamChanges,

@@ -1,0 +1,106 @@
+/** Opens, adds, edits and deletes one entry. Only what the model can read is ever written. */
+import { toBase64Url } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
+import type { GetResult } from '../../store/api/requests.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import type { EntryFormat } from '../entries/entry-format.ts'
+import { ownersAwayError } from '../entries/selection.ts'
+import { notDurable } from '../report/not-durable.ts'
+import type { Changes, Opened, Written } from './questions.ts'
+import { rebased } from './rebase.ts'
+import { shapeOf } from './shape.ts'
+import { formatOf, named, type Store } from './store.ts'
+import { shown } from './values.ts'
+
+export async function openEntry(store: Store, key: Uint8Array): Promise<Opened> {
+  const { siblings, context, values: stored } = await currentOf(store, key)
+  if (stored.length === 0) throw goneError()
+  const format = formatOf(store, key)
+  const { values, isTyped, remark } = shown(format, siblings)
+  return {
+    ...named(key),
+    typed: isTyped ? { shape: shapeOf(format?.type), value: values[0] } : undefined,
+    texts: values.map(value =>
+      typeof value === 'string' ? value : JSON.stringify(value, null, 2)
+    ),
+    remark,
+    isInModel: format !== undefined,
+    context: toBase64Url(context),
+    writes: siblings.flatMap(({ value, wallTimeMs, expiresAt }) =>
+      value === undefined ? [] : { atMs: wallTimeMs, bytes: value.length, expiresAtMs: expiresAt }
+    )
+  }
+}
+
+export async function addEntry(
+  store: Store,
+  { list, id, value }: Changes['add'][0]
+): Promise<Written> {
+  if (id === '') throw new StoreError('ERR_USAGE', 'An entry needs an id.')
+  const key = keyBytes([list, id])
+  const [format, read] = [typedFormatOf(store, key), await currentOf(store, key)]
+  if (read.values.length > 0)
+    throw new StoreError('ERR_USAGE', 'The list has an entry of this id. Choose another id.')
+  return write(store, key, read, format.edit(read.siblings, format.completed(value, undefined)))
+}
+
+export async function editEntry(
+  store: Store,
+  key: Uint8Array,
+  { before, after: given }: Omit<Changes['edit'][0], 'key'>
+): Promise<Written> {
+  const [format, read] = [typedFormatOf(store, key), await currentOf(store, key)]
+  if (read.values.length === 0) throw goneError()
+  const { values, isTyped, remark } = shown(format, read.siblings)
+  if (!isTyped) throw new StoreError('ERR_CONFLICT', `${remark ?? ''} Nothing was written.`)
+  const after = format.completed(given, before)
+  // A type checks a value by writing it, and only values that fit can be compared.
+  for (const value of [before, after]) format.edit([], value)
+  const value = rebased(shapeOf(format.type), { before, after, current: values[0] })
+  return write(store, key, read, format.edit(read.siblings, value))
+}
+
+/** `context` is that of what the operator has seen. A user's later edit keeps the entry. */
+export async function deleteEntry(
+  store: Store,
+  key: Uint8Array,
+  context: Uint8Array
+): Promise<Written> {
+  const format = typedFormatOf(store, key)
+  const { durable } = await store.access.delete(key, context, {})
+  const left = await store.access.get(key, {}).catch(() => undefined)
+  if (left !== undefined && shown(format, left.siblings).values.length > 0)
+    return { remark: 'Somebody has edited the entry since you opened it, so it stays.' }
+  return { remark: durable ? undefined : `Deleted, but ${notDurable}.` }
+}
+
+async function write(
+  { access }: Store,
+  key: Uint8Array,
+  { context, siblings, values }: GetResult,
+  bytes: Uint8Array | undefined
+): Promise<Written> {
+  if (bytes === undefined) return { remark: 'The entry has this value already.' }
+  const expiresAt = (values.length > 0 && keptExpiryMs(siblings)) || undefined
+  const { durable } = await access.put(key, context, bytes, { expiresAt })
+  return { remark: durable ? undefined : `Saved, but ${notDurable}.` }
+}
+
+async function currentOf({ access }: Store, key: Uint8Array): Promise<GetResult> {
+  const read = await access.get(key, {})
+  if (read.from !== 'owners') throw ownersAwayError()
+  return read
+}
+
+function typedFormatOf(store: Store, key: Uint8Array): EntryFormat {
+  const format = formatOf(store, key)
+  if (format !== undefined) return format
+  throw new StoreError(
+    'ERR_USAGE',
+    'Only the collections of the model can be edited. Name it with --model FILE.'
+  )
+}
+
+const goneError = (): StoreError =>
+  new StoreError('ERR_NOT_FOUND', 'This entry is not there. Somebody may have deleted it just now.')

@@ -1,0 +1,58 @@
+/** The lists of the cluster, and the search for an id in all of them. */
+import { keyBytesMax } from '../../core/limits.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
+import { utf8 } from '../../support/text.ts'
+import { currentKeys } from '../entries/current-items.ts'
+import { valuesOf } from '../entries/entry-format.ts'
+import type { Found, Overview, Readings, Row } from './questions.ts'
+import { formatOf, isInternal, named, type Store } from './store.ts'
+import { cellOf, shown } from './values.ts'
+
+const listsMax = 50_000
+const foundMax = 100
+
+export async function listsOf(
+  { access, model }: Store,
+  signal: AbortSignal
+): Promise<Pick<Overview, 'lists' | 'internalLists' | 'gap'>> {
+  const all = new Set<string>()
+  let [after, gap]: (string | undefined)[] = []
+  do {
+    const { names, next, isWhole } = await access.lists(after, signal)
+    for (const name of names) all.add(name)
+    if (!isWhole) gap = 'Some lists may be missing, because their servers do not answer.'
+    after = next
+  } while (after !== undefined && all.size < listsMax)
+  if (after !== undefined) gap = `Only ${listsMax} lists are known here. Open another by its name.`
+  // The first entry of a collection can then be added.
+  const used = new Set([...all].map(name => name.split(':')[0]))
+  for (const name of model?.patterns ?? [])
+    if (!name.includes('*') && !used.has(name)) all.add(name)
+  const names = [...all].sort()
+  return {
+    lists: names.filter(name => !isInternal(name)),
+    internalLists: names.filter(isInternal),
+    gap
+  }
+}
+
+/** The plain key of this name, and the item of this name in each list. */
+export async function find(
+  store: Store,
+  { id, showsInternal }: Readings['find'][0],
+  signal: AbortSignal
+): Promise<Omit<Found, 'teams'>> {
+  const { lists, internalLists, gap } = await listsOf(store, signal)
+  const [item, rows] = [utf8(id), [] as Row[]]
+  const keys = [...lists, ...(showsInternal ? internalLists : [])]
+    .map(list => itemKey(utf8(list), item))
+    .concat(showsInternal || !isInternal(id) ? [item] : [])
+    .filter(key => item.length > 0 && key.length <= keyBytesMax)
+  for await (const { key, siblings } of currentKeys(store.access, keys, { signal })) {
+    if (valuesOf(siblings).length === 0) continue
+    if (rows.length === foundMax) return { rows, gap: `These are the first ${foundMax}.` }
+    const { values, remark } = shown(formatOf(store, key), siblings)
+    rows.push({ ...named(key), cells: [cellOf(values[0])], remark })
+  }
+  return { rows, gap }
+}

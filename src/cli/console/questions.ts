@@ -1,0 +1,145 @@
+/**
+ * What the console's page asks of `dynamesh browse`, and what it gets. Each question is a `POST` of
+ * JSON to `/browse/NAME`. The page imports these types, so this file imports nothing.
+ */
+
+/** A data type, as far as a form needs it. `blank` is the value of a new entry. */
+export type Shape = { readonly blank: unknown } & (
+  | { readonly kind: 'text' | 'number' | 'flag' | 'counter' | 'set' | 'json' }
+  | { readonly kind: 'record'; readonly fields: readonly (readonly [string, Shape])[] }
+  | { readonly kind: 'map'; readonly of: Shape }
+)
+
+export interface Team {
+  readonly id: string
+  readonly name: string
+  /** Only among the teams of one user. */
+  readonly role?: string
+}
+
+export interface Member {
+  readonly user: string
+  readonly role: string
+}
+
+export interface Overview {
+  readonly cluster: string
+  readonly mayEdit: boolean
+  readonly hasModel: boolean
+  /** With those of the model that have no entry yet. */
+  readonly lists: readonly string[]
+  /** The lists that dynamesh keeps for itself. */
+  readonly internalLists: readonly string[]
+  readonly teams: readonly Team[]
+  /** Why some lists may be missing. */
+  readonly gap: string | undefined
+}
+
+/** A value in a table. A long text is cut. */
+export interface Cell {
+  readonly kind: 'text' | 'number' | 'flag' | 'json' | 'none'
+  readonly text: string
+}
+
+/** An item of a list, or a plain key, which has no `list`. */
+export interface Named {
+  /** Its bytes in base64url, since a key need not be text. */
+  readonly key: string
+  readonly list: string | undefined
+  readonly id: string
+}
+
+export interface Row extends Named {
+  readonly cells: readonly Cell[]
+  /** Why the cells do not tell all. */
+  readonly remark: string | undefined
+}
+
+export interface Table {
+  readonly columns: readonly string[]
+  readonly rows: readonly Row[]
+  /** The `cursor` of the next page. */
+  readonly next: string | undefined
+  /** Only for a list of the model. */
+  readonly shape: Shape | undefined
+  /** False if some owners did not answer. */
+  readonly isCurrent: boolean
+}
+
+export interface Opened extends Named {
+  /** Only if the model can read all of the entry, and JSON can hold it. */
+  readonly typed: { readonly shape: Shape; readonly value: unknown } | undefined
+  /** The values as text. */
+  readonly texts: readonly string[]
+  readonly remark: string | undefined
+  readonly isInModel: boolean
+  readonly context: string
+  readonly writes: readonly {
+    readonly atMs: number
+    readonly bytes: number
+    readonly expiresAtMs: number | undefined
+  }[]
+}
+
+export interface Found {
+  readonly rows: readonly Row[]
+  /** The teams of the user who has this name. */
+  readonly teams: readonly Team[]
+  /** Why some rows may be missing. */
+  readonly gap: string | undefined
+}
+
+export interface Stuck {
+  readonly id: string
+  readonly name: string
+  readonly user: string
+  readonly stage: string
+  readonly attempts: number
+  readonly error: string
+  readonly failedAt: number
+}
+
+export interface Written {
+  /** Something that the operator should know of the write. */
+  readonly remark: string | undefined
+}
+
+export interface TableQuestion {
+  /** Without one, the plain keys. */
+  readonly list?: string | undefined
+  readonly prefix?: string | undefined
+  readonly cursor?: string | undefined
+  readonly isReversed?: boolean | undefined
+  readonly showsInternal?: boolean | undefined
+}
+
+type Nothing = Readonly<Record<string, never>>
+
+export interface Readings {
+  overview: [Nothing, Overview]
+  table: [TableQuestion, Table]
+  entry: [{ readonly key: string }, Opened]
+  find: [{ readonly id: string; readonly showsInternal: boolean }, Found]
+  team: [{ readonly id: string }, { readonly members: readonly Member[] }]
+  actions: [Nothing, { readonly stuck: readonly Stuck[]; readonly isPaused: boolean }]
+}
+
+/** These need `--edit`. */
+export interface Changes {
+  add: [{ readonly list: string; readonly id: string; readonly value: unknown }, Written]
+  /** `before` is the value that the form was opened with. */
+  edit: [{ readonly key: string; readonly before: unknown; readonly after: unknown }, Written]
+  delete: [{ readonly key: string; readonly context: string }, Written]
+  retry: [Pick<Stuck, 'id' | 'user'>, Written]
+  abandon: [Pick<Stuck, 'id' | 'user'>, Written]
+}
+
+export interface Questions extends Readings, Changes {}
+
+/** The body of an answer that is no success. */
+export interface Refused {
+  readonly code: string
+  readonly message: string
+  /** True if a write may have been made all the same. */
+  readonly mayBeWritten?: boolean
+}

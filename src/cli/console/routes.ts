@@ -1,0 +1,124 @@
+/** Answers the questions of the console's page (`questions.ts`). */
+import type { IncomingMessage } from 'node:http'
+import { StoreError } from '../../core/errors.ts'
+import { valueBytesMax } from '../../core/limits.ts'
+import { operatorOf } from '../access/actions-operator.ts'
+import type { BrowseAnswer } from '../demo/pass.ts'
+import { addEntry, deleteEntry, editEntry, openEntry } from './entries.ts'
+import { Fields } from './fields.ts'
+import { find, listsOf } from './lists.ts'
+import type { Changes, Readings } from './questions.ts'
+import { named, type Store } from './store.ts'
+import { tableOf } from './table.ts'
+import { membersOf, teamsAmong, teamsOfUser } from './teams.ts'
+
+/** A change that the command has made, for its output. It has no value of a user. */
+export interface Change {
+  readonly event: keyof Changes
+  readonly list?: string | undefined
+  readonly user?: string
+  readonly id: string
+}
+
+export interface ConsoleParts extends Store {
+  readonly mayEdit: boolean
+  readonly onChange: (change: Change) => void
+}
+
+type Routes<Table extends Record<keyof Table, [unknown, unknown]>> = {
+  readonly [Name in keyof Table]: (question: Fields, signal: AbortSignal) => Promise<Table[Name][1]>
+}
+
+/** An edit has the value before and after, and JSON may write a character as six. */
+const questionBytesMax = 12 * valueBytesMax
+
+export function consoleAnswer(parts: ConsoleParts): BrowseAnswer {
+  const [readings, changes] = [readingsOf(parts), changesOf(parts)]
+  return async (request, signal) => {
+    const name = (request.url ?? '').slice('/browse/'.length)
+    const isChange = Object.hasOwn(changes, name)
+    if (request.method !== 'POST' || !(isChange || Object.hasOwn(readings, name)))
+      throw new StoreError('ERR_NOT_FOUND', 'There is no such route.')
+    const question = new Fields(await jsonOf(request))
+    if (!isChange) return readings[name as keyof Readings](question, signal)
+    if (parts.mayEdit) return changes[name as keyof Changes](question, signal)
+    throw new StoreError('ERR_FORBIDDEN', 'This console only reads. Start it with --edit to write.')
+  }
+}
+
+function readingsOf(parts: ConsoleParts): Routes<Readings> {
+  const { access, cluster, model, mayEdit } = parts
+  return {
+    overview: async (_, signal) => {
+      const found = await listsOf(parts, signal)
+      // The lists that can be read are shown also while the owners of one team are away.
+      const teams = await teamsAmong(parts, found.internalLists, signal).catch(() => undefined)
+      const gap = found.gap ?? (teams ? undefined : 'The teams cannot be read at present.')
+      return { cluster, mayEdit, hasModel: model !== undefined, ...found, teams: teams ?? [], gap }
+    },
+    table: (question, signal) => tableOf(parts, question, signal),
+    entry: question => openEntry(parts, question.bytes('key')),
+    find: async (question, signal) => {
+      const [id, showsInternal] = [question.text('id'), question.flag('showsInternal')]
+      const found = await find(parts, { id, showsInternal }, signal)
+      return { ...found, teams: await teamsOfUser(parts, id, signal) }
+    },
+    team: async (question, signal) => ({
+      members: await membersOf(parts, question.text('id'), signal)
+    }),
+    actions: async () => {
+      const operator = await operatorOf(access)
+      return { stuck: await operator.stuck(), isPaused: await operator.isPaused() }
+    }
+  }
+}
+
+/** A change goes on when its page is closed, so it takes no signal. */
+function changesOf(parts: ConsoleParts): Routes<Changes> {
+  const told = async <Result>(change: Change, writing: Promise<Result>): Promise<Result> => {
+    const result = await writing
+    parts.onChange(change)
+    return result
+  }
+  const at = (event: Change['event'], key: Uint8Array): Change => {
+    const { list, id } = named(key)
+    return { event, list, id }
+  }
+  const order = (event: 'retry' | 'abandon') => async (question: Fields) => {
+    const [id, user] = [question.text('id'), question.text('user')]
+    await told({ event, user, id }, (await operatorOf(parts.access))[event](id, user))
+    return { remark: undefined }
+  }
+  return {
+    add: question => {
+      const [list, id, value] = [question.text('list'), question.text('id'), question.json('value')]
+      return told({ event: 'add', list, id }, addEntry(parts, { list, id, value }))
+    },
+    edit: question => {
+      const key = question.bytes('key')
+      const values = { before: question.json('before'), after: question.json('after') }
+      return told(at('edit', key), editEntry(parts, key, values))
+    },
+    delete: question => {
+      const key = question.bytes('key')
+      return told(at('delete', key), deleteEntry(parts, key, question.bytes('context')))
+    },
+    retry: order('retry'),
+    abandon: order('abandon')
+  }
+}
+
+async function jsonOf(request: IncomingMessage): Promise<unknown> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  // The rest of a body that is too long is dropped, so that the page gets the answer.
+  for await (const part of request as AsyncIterable<Uint8Array>)
+    if ((bytes += part.length) <= questionBytesMax) parts.push(part)
+  if (bytes > questionBytesMax)
+    throw new StoreError('ERR_VALUE_TOO_LARGE', `An entry may have ${valueBytesMax} bytes.`)
+  try {
+    return JSON.parse(Buffer.concat(parts).toString())
+  } catch {
+    throw new StoreError('ERR_USAGE', 'The question is no JSON.')
+  }
+}

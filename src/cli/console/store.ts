@@ -1,0 +1,30 @@
+/** The data that the console shows: a way to the cluster, and the app's model if one is named. */
+import { toBase64Url } from '../../core/bytes/bytes.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { decodeUtf8, keyText } from '../../support/escape.ts'
+import type { Access } from '../access/access.ts'
+import { EntryFormat, entryNameOf } from '../entries/entry-format.ts'
+import type { Model } from '../model/model.ts'
+import type { Named } from './questions.ts'
+
+export interface Store {
+  readonly access: Access
+  readonly cluster: string
+  readonly model: Model | undefined
+}
+
+/** `undefined` for a key that is no entry of the model's collections. */
+export function formatOf({ model, cluster }: Store, key: Uint8Array): EntryFormat | undefined {
+  const name = entryNameOf(key)
+  const options = name && !isInternal(name[0]) ? model?.optionsOf(name[0]) : undefined
+  return name && options && new EntryFormat(options, cluster, name)
+}
+
+export function named(key: Uint8Array): Named {
+  const [list, item = key] = partsOf(key) ?? []
+  const textOf = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? keyText(bytes)
+  return { key: toBase64Url(key), list: list && textOf(list), id: textOf(item) }
+}
+
+/** True for the lists and keys of actions, sessions and teams, and for the logs of documents. */
+export const isInternal = (name: string): boolean => /^@|:@yjs([.#]\w+)?$/.test(name)

@@ -1,0 +1,90 @@
+/** A page of a list, or of the plain keys, as a table with a column for each field. */
+import { authorOf } from '../../bindings/teams/ids.ts'
+import { concatBytes, toBase64Url } from '../../core/bytes/bytes.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
+import { kindOf, utf8 } from '../../support/text.ts'
+import { currentKeys, type Current } from '../entries/current-items.ts'
+import { someKeyOf } from '../entries/selection.ts'
+import type { Fields } from './fields.ts'
+import type { Table } from './questions.ts'
+import { shapeOf } from './shape.ts'
+import { formatOf, isInternal, named, type Store } from './store.ts'
+import { cellOf, shown } from './values.ts'
+
+type Stored = Pick<Current, 'key' | 'siblings'>
+type Page = Pick<Table, 'next' | 'isCurrent'> & { readonly items: readonly Stored[] }
+
+const rowsMax = 50
+const columnsMax = 24
+
+export async function tableOf(store: Store, question: Fields, signal: AbortSignal): Promise<Table> {
+  const list = question.has('list') ? question.text('list') : undefined
+  const { items, ...page } = await (list === undefined
+    ? plainKeys(store, question, signal)
+    : itemsOf(store, list, question, signal))
+  const format = list === undefined ? undefined : formatOf(store, someKeyOf(list))
+  const shape = format && shapeOf(format.type)
+  const read = items.map(({ key, siblings }) => {
+    const { values, remark } = shown(formatOf(store, key), siblings)
+    return { name: named(key), value: values[0], remark }
+  })
+  const hasFields = list !== undefined && shape?.kind !== 'map'
+  const fields =
+    shape?.kind === 'record'
+      ? shape.fields.map(([name]) => name)
+      : hasFields && read.every(({ value }) => kindOf(value) === 'an object')
+        ? [...new Set(read.flatMap(({ value }) => Object.keys(value as object)))]
+        : []
+  const columns = fields.slice(0, columnsMax)
+  // The id of an own entry ends in its author, where a narrow column cuts it off.
+  const hasAuthors = read.some(({ name }) => authorOf(name.id) !== undefined)
+  const rows = read.map(({ name, value, remark }) => {
+    const parts = new Map(kindOf(value) === 'an object' ? Object.entries(value as object) : [])
+    const cells = columns.length === 0 ? [value] : columns.map((field): unknown => parts.get(field))
+    if (hasAuthors) cells.unshift(authorOf(name.id))
+    return { ...name, cells: cells.map(cellOf), remark }
+  })
+  const heads = [
+    ...(hasAuthors ? ['(author)'] : []),
+    ...(columns.length === 0 ? ['value'] : columns)
+  ]
+  return { ...page, columns: heads, rows, shape }
+}
+
+async function itemsOf(
+  { access }: Store,
+  name: string,
+  question: Fields,
+  signal: AbortSignal
+): Promise<Page> {
+  const [list, reverse] = [utf8(name), question.flag('isReversed')]
+  const prefix = utf8(question.has('prefix') ? question.text('prefix') : '')
+  // No text has this byte.
+  const bounds = prefix.length > 0 && { from: prefix, to: concatBytes(prefix, Uint8Array.of(0xff)) }
+  const start = question.has('cursor') && { [reverse ? 'to' : 'from']: question.bytes('cursor') }
+  const range = { ...bounds, ...start, reverse, limit: rowsMax + 1, signal }
+  const found: (Stored & { readonly item: Uint8Array })[] = []
+  let isCurrent = true
+  for await (const { items, from } of access.range(list, range)) {
+    found.push(...items.map(({ item, siblings }) => ({ item, key: itemKey(list, item), siblings })))
+    isCurrent &&= from === 'owners'
+  }
+  // `from` includes its item, and `to` does not.
+  const next = found.length > rowsMax ? found[reverse ? rowsMax - 1 : rowsMax]?.item : undefined
+  return { items: found.slice(0, rowsMax), next: next && toBase64Url(next), isCurrent }
+}
+
+async function plainKeys({ access }: Store, question: Fields, signal: AbortSignal): Promise<Page> {
+  let next = question.has('cursor') ? question.text('cursor') : undefined
+  let [names, isCurrent] = [[] as readonly string[], true]
+  // An app with actions has thousands of internal keys, and they come before most others.
+  do {
+    const page = await access.lists(next, signal, 'keys')
+    names = page.names.filter(name => question.flag('showsInternal') || !isInternal(name))
+    isCurrent &&= page.isWhole
+    next = page.next
+  } while (names.length === 0 && next !== undefined && !signal.aborted)
+  const items: Stored[] = []
+  for await (const item of currentKeys(access, names.map(utf8), { signal })) items.push(item)
+  return { items, next, isCurrent }
+}

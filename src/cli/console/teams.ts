@@ -1,0 +1,80 @@
+/** The teams of an app, from the lists that its pages read. */
+import { isTeamId, userGroup } from '../../bindings/teams/ids.ts'
+import {
+  aboutId,
+  membershipsIn,
+  teamListName,
+  userListName,
+  type AboutRow,
+  type MemberRow
+} from '../../bindings/teams/stored.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import { utf8 } from '../../support/text.ts'
+import { userBytesMax } from '../../support/user-name.ts'
+import { currentItems, currentKeys } from '../entries/current-items.ts'
+import type { Siblings } from '../entries/entry-format.ts'
+import { listOfParts, partsOfList } from '../model/list-name.ts'
+import { readableIn } from '../report/item-lines.ts'
+import type { Member, Team } from './questions.ts'
+import { named, type Store } from './store.ts'
+
+type Row = MemberRow & AboutRow
+
+/** The teams that have one of these lists as that of their members. A deleted one has no name. */
+export async function teamsAmong(
+  { access }: Store,
+  lists: readonly string[],
+  signal: AbortSignal
+): Promise<readonly Team[]> {
+  const keys = lists
+    .filter(list => list.startsWith(`${teamListName}:`))
+    .map(list => itemKey(utf8(list), utf8(aboutId)))
+  const teams: Team[] = []
+  for await (const { key, siblings } of currentKeys(access, keys, { signal })) {
+    const [[, id = ''], name] = [partsOfList(named(key).list ?? ''), rowOf(siblings)?.name]
+    if (typeof name === 'string') teams.push({ id, name })
+  }
+  return teams.sort((a, b) => a.name.localeCompare(b.name))
+}
+
+export async function membersOf(
+  store: Store,
+  team: string,
+  signal: AbortSignal
+): Promise<readonly Member[]> {
+  const rows = isTeamId(team) ? await rowsOf(store, [teamListName, team], signal) : []
+  return rows
+    .flatMap(({ value: { user, role } }) => (user && role !== undefined ? { user, role } : []))
+    .sort((a, b) => a.user.localeCompare(b.user))
+}
+
+/** `name` may be any text that an operator has typed. */
+export async function teamsOfUser(
+  store: Store,
+  name: string,
+  signal: AbortSignal
+): Promise<readonly Team[]> {
+  if (name === '' || utf8(name).length > userBytesMax) return []
+  const rows = await rowsOf(store, [userListName, userGroup(name)], signal)
+  return membershipsIn(rows).map(({ id, name: title, role }) => ({ id, name: title, role }))
+}
+
+async function rowsOf(
+  { access }: Store,
+  list: readonly string[],
+  signal: AbortSignal
+): Promise<readonly Entry<Row>[]> {
+  const rows: Entry<Row>[] = []
+  for await (const { key, siblings } of currentItems(access, listOfParts(list), { signal })) {
+    const value = rowOf(siblings)
+    if (value !== undefined) rows.push({ id: named(key).id, value })
+  }
+  return rows
+}
+
+/** Of two values of a row, the higher version counts. */
+function rowOf(siblings: Siblings): Row | undefined {
+  const rows = readableIn(siblings).map(({ value }) => Object(value) as Row)
+  return rows.sort((a, b) => b.version - a.version)[0]
+}

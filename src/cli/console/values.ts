@@ -1,0 +1,67 @@
+/** What the console shows of a key's siblings: by the model if that can be, and else by themselves. */
+import { counted } from '../../core/text/counted.ts'
+import type { ReadableValue } from '../../store/operations/readable-values.ts'
+import { faultsIn } from '../../support/json-faults.ts'
+import { isSameData } from '../../support/same-data.ts'
+import type { EntryFormat, Siblings } from '../entries/entry-format.ts'
+import { readableIn } from '../report/item-lines.ts'
+import type { Cell } from './questions.ts'
+
+export interface Shown {
+  /** One value, unless there are siblings that nobody here can merge. */
+  readonly values: readonly unknown[]
+  /** True if the only value is the whole entry as its app reads it, so that it can be edited. */
+  readonly isTyped: boolean
+  readonly remark: string | undefined
+}
+
+const cellLengthMax = 200
+
+export function shown(format: EntryFormat | undefined, siblings: Siblings): Shown {
+  const { value, error, newerVersion } = format?.read(siblings) ?? {}
+  const remark = error
+    ? `The model cannot read this. ${error.message}`
+    : newerVersion === undefined
+      ? undefined
+      : `This is of version ${newerVersion}, so it may have fields that the model lacks.`
+  if (value === undefined || error !== undefined) return untyped(siblings, remark)
+  if (format?.type === undefined && !survivesJson(value, siblings))
+    return untyped(siblings, 'JSON cannot hold this value as it is, so it is only shown.')
+  return { values: [value], isTyped: true, remark }
+}
+
+function untyped(siblings: Siblings, remark: string | undefined): Shown {
+  const values = readableIn(siblings).map(plainOf)
+  const concurrent = values.length > 1 ? `${values.length} concurrent values` : undefined
+  return { values, isTyped: false, remark: remark ?? concurrent }
+}
+
+function plainOf({ kind, value }: ReadableValue): unknown {
+  if (kind === 'encrypted') return '(encrypted)'
+  return kind === 'bytes' ? `(${counted(value.length, 'byte')})` : value
+}
+
+/** A codec may give a `Date`, or round the long id that another language has written. */
+function survivesJson(value: unknown, siblings: Siblings): boolean {
+  for (const { text = '' } of siblings)
+    for (const { kind } of faultsIn(text)) if (kind === 'number') return false
+  try {
+    return isSameData(JSON.parse(JSON.stringify(value)), value)
+  } catch {
+    return false
+  }
+}
+
+export function cellOf(value: unknown): Cell {
+  if (value === undefined || value === null) return { kind: 'none', text: '' }
+  const text = typeof value === 'string' ? value : JSON.stringify(value)
+  const kinds: Readonly<Record<string, Cell['kind']>> = {
+    string: 'text',
+    number: 'number',
+    boolean: 'flag'
+  }
+  return {
+    kind: kinds[typeof value] ?? 'json',
+    text: text.length > cellLengthMax ? `${text.slice(0, cellLengthMax).toWellFormed()}…` : text
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Guards the routes of `dynamesh browse`.
+ *
+ * Other users of this machine can reach a port on loopback too. So each request must have the pass,
+ * which is made for one run of the command. The page finds it after the `#` of its address, a part
+ * that browsers do not send. It is a header and no cookie, so no other site can have it sent.
+ */
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { isStoreError, type StoreError } from '../../core/errors.ts'
+import type { Refused } from '../console/questions.ts'
+import { commandWords } from '../outcome/command-words.ts'
+import type { PageRoutes } from './page-server.ts'
+
+/** The JSON for a request that has the pass. `signal` aborts when the page has left. */
+export type BrowseAnswer = (request: IncomingMessage, signal: AbortSignal) => Promise<object>
+
+export function createPass(): string {
+  return randomBytes(24).toString('base64url')
+}
+
+export function behindPass(pass: string, answer: BrowseAnswer): PageRoutes {
+  return async (request, response) => {
+    if (!hasPass(request, pass))
+      return send(response, 401, {
+        code: 'ERR_NOT_ADMITTED',
+        message: 'Open the whole link that `dynamesh browse` has printed.'
+      })
+    const gone = new AbortController()
+    response.once('close', () => gone.abort())
+    try {
+      send(response, 200, await answer(request, gone.signal))
+    } catch (error) {
+      if (isStoreError(error)) send(response, statusOf(error), refusalOf(error))
+      else send(response, 500, { code: 'ERR_INTERNAL', message: 'The command could not answer.' })
+    }
+  }
+}
+
+const statusOf = ({ code }: StoreError): number =>
+  code === 'ERR_NOT_FOUND' ? 404 : code === 'ERR_FORBIDDEN' ? 403 : 400
+
+const refusalOf = ({ code, message, outcome }: StoreError): Refused => ({
+  code,
+  message: commandWords(message),
+  mayBeWritten: outcome === 'indeterminate'
+})
+
+function hasPass({ headers }: IncomingMessage, pass: string): boolean {
+  const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest()
+  return timingSafeEqual(digestOf(headers.authorization ?? ''), digestOf(`Bearer ${pass}`))
+}
+
+function send(response: ServerResponse, status: number, body: object): void {
+  const text = JSON.stringify(body)
+  response.writeHead(status, {
+    'content-type': 'application/json; charset=utf-8',
+    'cache-control': 'no-store'
+  })
+  response.end(text)
+}
