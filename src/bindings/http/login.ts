@@ -24,6 +24,7 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
     const given = await ask()
     login = given ? checkedLogin(given) : undefined
   } catch (cause) {
+    if (cause instanceof Refusal && cause.status === 503) throw cause
     // Whatever its code, this is no mistake of the client, and no message for it.
     throw new StoreError(
       'ERR_INTERNAL',

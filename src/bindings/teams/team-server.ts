@@ -5,6 +5,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { restoredAtMs } from '../../support/restore-mark.ts'
 import { endingWith } from '../../support/stopping.ts'
+import { Refusal } from '../http/failures.ts'
 import { inviting, teamActions } from './action.ts'
 import { eraseDeletedTeams, type NamesUnder } from './erasing.ts'
 import { grantsFor, teamsMaxOf } from './grants.ts'
@@ -61,7 +62,8 @@ export function serveTeamsOn(
   return {
     actions: teamActions(memberships),
     all: allTeamsOf(peer),
-    grantsOf: (user, own = [], isWanted = () => true) => grantsOf(memberships, user, own, isWanted),
+    grantsOf: (user, own = [], isWanted = () => true) =>
+      grantsOf(memberships, user, own, isWanted).catch(unavailable),
     // The team often comes from an action's input, and a rule should refuse that, and not fail.
     roleOf: async (team, user) => {
       mustBe.user(user)
@@ -163,6 +165,16 @@ async function grantsOf(
 function unlessFull(error: unknown): undefined {
   if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined
   throw error
+}
+
+/** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
+function unavailable(error: unknown): never {
+  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw error
+  throw new Refusal(
+    503,
+    error.code,
+    "The servers do not answer, so the user's teams are not known."
+  )
 }
 
 function mustBeValid(options: ServeTeamsOptions): void {
