@@ -1,5 +1,5 @@
 /**
- * The components of the guides on React, Svelte and Vue work, in the real jsdom against the built
+ * The components of the guides on React, Svelte, Vue and teams work, in the real jsdom against the built
  * package.
  */
 import { test } from 'vitest'
@@ -18,9 +18,18 @@ const config = `
     test: { environment: 'jsdom', setupFiles: ['./test-setup.js'] }
   }`
 
+/** The first lines of the first example in the guide on teams. */
+function teamsModel(): string {
+  const { text = '' } = readmeBlocks().find(({ file }) => file === 'expense-book.mjs') ?? {}
+  return `${text.slice(0, text.indexOf('// In your app'))}export { expensesOf, rules }`
+}
+
 test('each component shows what another user writes, and passes its own edits on', () => {
   const blocks = readmeBlocks()
-    .filter(({ page, file }) => guides.includes(page) || file === 'test-setup.js')
+    .filter(
+      ({ page, file }) =>
+        guides.includes(page) || ['test-setup.js', 'teams-page.jsx'].includes(file)
+    )
     .map(({ file, text }) => ({
       file,
       // jsdom has neither IndexedDB nor a network, so the peer is a device of a test cluster.
@@ -29,6 +38,8 @@ test('each component shows what another user writes, and passes its own edits on
   expectAppTestsPass([
     ...blocks,
     { file: 'vitest.config.js', text: config },
-    { file: 'frameworks.test.jsx', text: readText('test/package/frameworks-guides.jsx') }
+    { file: 'frameworks.test.jsx', text: readText('test/package/frameworks-guides.jsx') },
+    { file: 'model.js', text: teamsModel() },
+    { file: 'teams.test.jsx', text: readText('test/package/teams-guide.jsx') }
   ])
 })

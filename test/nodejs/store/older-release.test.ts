@@ -1,6 +1,6 @@
 /**
- * A release talks only to the one before it. Here today's code meets 0.1.0 (817c4ac) and 0.2.0
- * (71fb5254), whose own sources run in this process.
+ * A release talks only to the one before it. Here today's code meets 0.1.0 (817c4ac), 0.2.0
+ * (71fb5254) and 0.4.0 (a7f23a86), whose own sources run in this process.
  */
 import { expect, onTestFinished, test } from 'vitest'
 import { actionGrants } from '../../../src/entry/actions.ts'
@@ -77,6 +77,18 @@ test('a device whose exact grant a server of 0.2.0 cannot read names that cause'
   expect(error).toMatchObject({
     code: 'ERR_WIRE_UNSUPPORTED',
     message: expect.stringMatching(/0\.2\.0.*exact grant.*actionGrants/)
+  })
+})
+
+test('a server of 0.4.0 refuses a grant with an author, and the device names that cause', async () => {
+  const old = await startRelease('a7f23a86', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const own = [{ prefix: 'cart', read: true, write: true, author: 'ada' }]
+  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
+    issueTicket(key, { cluster: 'test', peerId, grants: own })
+  const error = await errorOf(() => startPeer({ ...asClient, ticket, join: [addressOf(old)] }))
+  expect(error).toMatchObject({
+    code: 'ERR_WIRE_UNSUPPORTED',
+    message: expect.stringMatching(/0\.4\.0.*author.*'own'.*Upgrade/)
   })
 })
 

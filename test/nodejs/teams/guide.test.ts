@@ -1,0 +1,107 @@
+/** The two back ends of the guide work: `startServer`, and a session handler of the app's own. */
+import { writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { nodejsListener } from '../../../src/entry/http.ts'
+import { openFiles } from '../../../src/entry/nodejs-files.ts'
+import type { FilesHandler } from '../../../src/entry/files-server.ts'
+import { authorityOf, createKey, issueTicket, type AppServer } from '../../../src/entry/server.ts'
+import type { SessionHandler } from '../../../src/entry/session-server.ts'
+import type { TeamServer } from '../../../src/entry/teams-server.ts'
+import { ownId, teamsOf, type TeamRules } from '../../../src/entry/teams.ts'
+import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { readmeBlocks } from '../../setup/readme-blocks.ts'
+import { until } from '../../setup/until.ts'
+import { listening } from '../server/app.ts'
+import { notesOf, rules, teamOf, when, without } from './app.ts'
+import { headersOf, userOf } from './devices.ts'
+
+interface BackEnd {
+  readonly sessions: SessionHandler
+  readonly files: FilesHandler
+  readonly teams: TeamServer
+}
+
+/** Imports a file of the guide, with the source in place of the package. */
+async function printed<Exports>(name: string): Promise<Exports> {
+  const [folder, entries] = [
+    await temporaryFolder(),
+    new URL('../../../src/entry/', import.meta.url)
+  ]
+  const entryOf = (_: string, path: string) => `${entries.href}${path.replace('/', '-')}.ts`
+  const data = `${JSON.stringify(join(folder, 'data'))}, startAnew: true`
+  for (const { page, file, text } of readmeBlocks())
+    if (page === 'docs/guides/teams.md')
+      await writeFile(
+        join(folder, file),
+        text.replaceAll(/dynamesh\/([\w/]+)/g, entryOf).replace("'data'", data)
+      )
+  await writeFile(join(folder, 'login.js'), "export const userOf = async () => 'ada'")
+  await writeFile(join(folder, 'package.json'), '{ "type": "module" }')
+  return (await import(join(folder, name))) as Exports
+}
+
+test('startServer gives a user the grants of the rules', async () => {
+  const { mesh } = await printed<{ mesh: AppServer<void, TeamRules> }>('teams-server.js')
+  onTestFinished(mesh.stop)
+  await mesh.teams.found('boss', 'Flat', { id: 'flat' })
+  await mesh.teams.add('flat', 'ada', 'member')
+  expect((await mesh.login(new Request('http://localhost/')))?.grants).toEqual(
+    expect.arrayContaining([
+      { prefix: 'expenses:flat', read: true, write: true, author: 'ada' },
+      { prefix: 'drafts:ada', read: true, write: true },
+      { prefix: 'currencies', read: true }
+    ])
+  )
+})
+
+test('a guest joins and attaches a photo, and the delete of the team erases it', async () => {
+  const [key, folder] = [createKey(), await temporaryFolder()]
+  const authority = authorityOf(key)
+  const peer = await startPeer({
+    authority,
+    durable: true,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'operator' })
+  })
+  const uploads = join(folder, 'uploads')
+  const { backEnd } = await printed<{ backEnd: (options: object) => BackEnd }>('own-teams.js')
+  const { sessions, files } = backEnd({ peer, key, rules, userOf, uploads })
+  const { url } = await listening(createServer(nodejsListener(files)))
+  const logIn = async (user: string) => {
+    const ticket = async ({ peerId }: { peerId: string }) => {
+      const asking = { method: 'POST', headers: headersOf(user) }
+      const answer = await sessions(new Request(`http://localhost/tickets/${peerId}`, asking))
+      return ((await answer.json()) as { ticket: string }).ticket
+    }
+    const device = await startPeer({
+      authority,
+      ticket,
+      listen: [],
+      durable: false,
+      join: [addressOf(peer)]
+    })
+    return { peer: device, teams: teamsOf({ peer: device, user }, rules) }
+  }
+  const [ada, ben] = [await logIn('ada'), await logIn('ben')]
+  const team = await teamOf(ada, await ada.teams.found('Flat'))
+  await ben.teams.join((await team.invite('member')).code)
+  const notes = notesOf(ben, team.id)
+  await notes.put(ownId('ben'), 'Milk')
+  const his = await openFiles({
+    url,
+    user: 'ben',
+    headers: () => headersOf('ben'),
+    storage: join(folder, 'ben')
+  })
+  onTestFinished(() => his.close())
+  await his.add(notes.in('a').list, new Blob(['receipt']))
+  await when(his.uploads(), ({ unsent }) => unsent.length === 0)
+  const stored = async () => (await files.list(notes.list, { subgroups: true })).files.length
+  expect(await stored()).toBe(1)
+
+  await team.delete()
+  await without(ben, team.id)
+  await until(async () => (await stored()) === 0)
+  expect(await notesOf({ peer }, team.id).keys()).toEqual([])
+})
