@@ -175,6 +175,103 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'a cursor or a selection that Yjs cannot resolve is null'
     ]
   ],
+  'A user of an app with teams': [
+    [
+      "cannot read a collection that its role lacks, another team's lists, or another user's private ones",
+      'nodejs/teams/roles.test.ts',
+      'each role reads only the data'
+    ],
+    [
+      "cannot add, change or delete another's entry or shared text with `'own'`, also offline, in a batch or over HTTP",
+      'nodejs/teams/roles.test.ts',
+      'each role writes only the data'
+    ],
+    [
+      'cannot write the list of members, or into a team that another user may found',
+      'nodejs/teams/roles.test.ts',
+      'each role writes only the data'
+    ],
+    [
+      "can write under another's name with `'write'`",
+      'nodejs/teams/roles.test.ts',
+      'each role writes only the data'
+    ],
+    [
+      'cannot pass for another user by the characters of its name',
+      'nodejs/teams/life.test.ts',
+      'names of users and teams are text'
+    ],
+    [
+      "cannot open or add files beyond its role, or delete another's file with `'own'`",
+      'nodejs/teams/roles.test.ts',
+      'each role opens, adds and deletes only'
+    ],
+    [
+      "cannot be seen in a room with `'read'`",
+      'nodejs/teams/roles.test.ts',
+      'an author is seen in the room'
+    ],
+    [
+      'cannot invite, change a role, remove, rename or delete, unless it is an admin',
+      'nodejs/teams/roles.test.ts',
+      'only an admin changes members'
+    ],
+    [
+      "cannot put another user into a team, or found one in another's name",
+      'nodejs/teams/roles.test.ts',
+      'only an admin changes members'
+    ],
+    [
+      'cannot join by an invitation that has ended',
+      'nodejs/teams/life.test.ts',
+      'a link ends when it expires'
+    ],
+    [
+      'cannot join by what servers store of an invitation',
+      'nodejs/teams/life.test.ts',
+      'and no server has the code'
+    ],
+    [
+      'cannot come back by an earlier invitation once removed',
+      'nodejs/teams/life.test.ts',
+      'a removed member needs a new link'
+    ],
+    [
+      'cannot keep a team as its removed founder',
+      'nodejs/teams/life.test.ts',
+      'a removed founder is out'
+    ],
+    [
+      'cannot keep a team by its old ticket',
+      'nodejs/teams/crashes.test.ts',
+      'a removed member who keeps his ticket'
+    ],
+    [
+      'cannot gain a right by a crash in the middle of a change',
+      'nodejs/teams/crashes.test.ts',
+      'leaves no right unshown'
+    ],
+    [
+      'cannot gain a right by a backup from the middle of a change',
+      'nodejs/teams/crashes.test.ts',
+      'gives no right unshown'
+    ],
+    [
+      'cannot use a ticket from after the backup of a restored app',
+      'nodejs/teams/crashes.test.ts',
+      'a restored app ends the tickets'
+    ],
+    [
+      'cannot leave a team without an admin',
+      'nodejs/teams/life.test.ts',
+      'of two admins who remove each other'
+    ],
+    [
+      'cannot bring a deleted team back',
+      'nodejs/teams/life.test.ts',
+      'a deleted team is erased whole'
+    ]
+  ],
   'A server, or another replica': [
     [
       "cannot end a client's tickets",
