@@ -33,14 +33,23 @@ export function newInvitation(team: string): NewInvitation {
 
 /** `text` is a code, or a link with one. Throws `ERR_OPTIONS`, which does not repeat the text. */
 export function proofOf(text: unknown, user: string): Proof {
-  const form = /(?<![\w~-])([\w-]{1,36}(?:~[\da-z]{8})?)~([\da-f]{32})(?!\w)/
-  const [, named = '', secret = ''] = form.exec(String(text).replaceAll(/%7e/gi, '~')) ?? []
+  const form = /(?<![\w~-])([\w-]{1,36}(?:~[\da-z]{8})?)~([\da-f]{32})(?![\da-z])/
+  const [, named = '', secret = ''] = form.exec(unescaped(String(text))) ?? []
   const team = named.replace('~', ':')
   if (!isTeamId(team))
     throw new StoreError('ERR_OPTIONS', 'This is no invitation. Check that the link is whole.')
   const signature = toHex(ed25519.sign(signed(team, user), seedOf(secret)))
   return { team, id: idOf(secret), signature }
 }
+
+/**
+ * A login page or a mail filter puts the link into a query, once or more often. The `23` of `%23`
+ * would then pass for the start of the team's id.
+ */
+const unescaped = (text: string): string =>
+  text.replaceAll(/%(?:25)*([\da-f]{2})/gi, (_, hex: string) =>
+    String.fromCodePoint(Number.parseInt(hex, 16))
+  )
 
 export function isProof({ team, id, signature }: Proof, user: string): boolean {
   const [key, bytes] = [fromHex(id), fromHex(signature)]
