@@ -75,11 +75,10 @@ export function outcomeOf(
     return old.founder === change.user ? { roster, users } : { refusal: 'team exists' }
 
   const before = new Map(roster.members)
-  const isAdmin = by === undefined || rules.adminRoles.has(before.get(by) ?? '')
   const isOwnChoice = ['found', 'join', 'remove'].includes(change.type) && users[0] === by
-  if (!isAdmin && !isOwnChoice) return { refusal: 'not an admin' }
-  // It names no user, or an admin could make the back end write to any user's list.
-  if (change.type === 'remove' && !before.has(change.user)) return { roster, users: [] }
+  if (!mayManage(rules, before, by) && !isOwnChoice) return { refusal: 'not an admin' }
+  const isOut = change.type === 'remove' && !before.has(change.user)
+  if (isOut && isOwnChoice) return { roster, users: [] }
 
   const version = Math.max(roster.version + 1, Math.floor(nowMs))
   const changed = applied(rules, { ...roster, version }, request)
@@ -87,7 +86,16 @@ export function outcomeOf(
   const next = tidied(rules, barring(before, changed, request), request)
   const refusal = brokenBound(rules, roster, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
-  return refusal === undefined ? { roster: next, users } : { refusal }
+  // It names no stranger, or an admin could make the back end write to any user's list.
+  return refusal === undefined ? { roster: next, users: isOut ? [] : users } : { refusal }
+}
+
+function mayManage(
+  { adminRoles }: CheckedRules,
+  members: ReadonlyMap<string, string>,
+  by: string | undefined
+): boolean {
+  return by === undefined || adminRoles.has(members.get(by) ?? '')
 }
 
 function foundedBy({ name, user }: { readonly name: string; readonly user: string }): Roster {
@@ -137,16 +145,20 @@ function applied(
   }
 }
 
-/** A member who leaves by her own choice may come back by her link. */
+/**
+ * A member who leaves by her own choice may come back by her link. But a removal counts also if she
+ * has just left, or she could dodge each one.
+ */
 function barring(
   before: ReadonlyMap<string, string>,
   roster: Roster,
   { change, by }: TeamRequest
 ): Roster {
   const [after, barred] = [new Map(roster.members), new Map(roster.barred)]
+  const isChanged = (user: string): boolean =>
+    change.type === 'remove' || (before.has(user) && before.get(user) !== after.get(user))
   for (const user of usersOf(change))
-    if (user !== by && before.has(user) && before.get(user) !== after.get(user))
-      barred.set(hashOf(user), roster.version)
+    if (user !== by && isChanged(user)) barred.set(hashOf(user), roster.version)
   return { ...roster, barred: [...barred].toSorted(([, a], [, b]) => a - b) }
 }
 
@@ -156,9 +168,7 @@ function tidied(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest)
   const forgottenAt = roster.barred.at(-teamLimits.barred - 1)?.[1] ?? 0
   const invitations = roster.invitations.filter(
     ({ by, expiresAt, version }) =>
-      expiresAt > nowMs &&
-      version > forgottenAt &&
-      (by === undefined || rules.adminRoles.has(members.get(by) ?? ''))
+      expiresAt > nowMs && version > forgottenAt && mayManage(rules, members, by)
   )
   const oldest = Math.min(...invitations.map(({ version }) => version))
   return {
