@@ -3,7 +3,7 @@
  * say what the roster says. Any back end may settle a team at any time, and may be killed at any line.
  * The README beside this file says why the order of the writes keeps rights within what is shown.
  */
-import { StoreError } from '../../core/errors.ts'
+import { assert, StoreError } from '../../core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { isSameData } from '../../support/same-data.ts'
@@ -70,11 +70,16 @@ export class Memberships {
     // Each call of `agree` leaves a key for good, also for a team that somebody has made up.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
     const request = { id, change, by, fullUsers, nowMs: realSurroundings.wallMs() }
-    let outcome = { refusal: 'no team' } as Outcome
-    await this.#agreeOn(team, rows, old => {
-      outcome = outcomeOf(this.rules, old, request)
-      return outcome.refusal === undefined ? outcome.roster : old
+    // The function may run several times, and the run that counts need not be the last one.
+    const outcomes = new Map<Roster | undefined, Outcome>()
+    const agreed = await this.#agreeOn(team, rows, old => {
+      const each = outcomeOf(this.rules, old, request)
+      const roster = each.refusal === undefined ? each.roster : old
+      outcomes.set(roster, each)
+      return roster
     })
+    const outcome = outcomes.get(agreed)
+    assert(outcome !== undefined, 'agree returns a result of its function')
     // After a crash the lists may still show what the request has relied on, until they are settled.
     if (outcome.refusal !== undefined) await this.settle(team, [])
     return outcome

@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest'
 import { newTeamId } from '../../../src/bindings/teams/ids.ts'
 import { newInvitation, proofOf } from '../../../src/bindings/teams/invitations.ts'
-import { outcomeOf, started, teamOf } from './app.ts'
+import { Memberships } from '../../../src/bindings/teams/memberships.ts'
+import type { Roster } from '../../../src/bindings/teams/roster.ts'
+import { checkedRules } from '../../../src/bindings/teams/rules.ts'
+import { rosterKey } from '../../../src/bindings/teams/stored.ts'
+import type { Peer } from '../../../src/entry/nodejs.ts'
+import { outcomeOf, rules, started, teamOf } from './app.ts'
 
 async function office() {
   const app = await started()
@@ -27,4 +32,38 @@ test('a member who has left just before his removal needs a new link', async () 
   await app.teams.remove(id, 'ben')
   expect(await outcomeOf(ben.teams.join(code))).toBe('no invitation')
   expect(await outcomeOf(ben.teams.join((await app.teams.invite(id, 'member')).code))).toBe('done')
+})
+
+test('a change has the outcome of the round that counts, and not of the last one', async () => {
+  const { app, id } = await office()
+  const key = rosterKey(id)
+  type State = { accepted: [number, string]; lineage: unknown[]; value: Roster }
+  const stored = async () => JSON.parse((await app.peer.get(key)).texts[0] ?? '') as State
+  const outbid = async ({ lineage, value }: State) => {
+    const ballot = [(await stored()).accepted[0] + 1, 'f'.repeat(24)]
+    const state = { promised: ballot, accepted: ballot, lineage: [...lineage, ballot], value }
+    await app.peer.update(key, () => JSON.stringify(state))
+  }
+  // A round has two writes. One rival overtakes the first round with a roster in which Ada is no
+  // admin. Another, who has not seen that roster, overtakes the second round with that of the first.
+  const before = await stored()
+  let [writes, first] = [0, before]
+  const put: Peer['put'] = async (...given) => {
+    const result = await app.peer.put(...given)
+    if (++writes === 2) {
+      first = await stored()
+      await outbid({ ...before, value: { ...before.value, members: [['ben', 'admin']] } })
+    } else if (writes === 4) await outbid(first)
+    return result
+  }
+  const peer = new Proxy(app.peer, {
+    get: (target, name) => {
+      const part: unknown = name === 'put' ? put : Reflect.get(target, name)
+      return typeof part === 'function' ? (part.bind(target) as unknown) : part
+    }
+  })
+  const memberships = new Memberships(peer, checkedRules(rules), async () => {})
+  const outcome = await memberships.agree(id, { type: 'remove', user: 'ben' }, 'ada', 'request')
+  expect((await stored()).value.members).toEqual([['ada', 'admin']])
+  expect(outcome).toMatchObject({ users: ['ben'] })
 })
