@@ -66,6 +66,20 @@ export class Memberships {
 
   /** Agrees on a change. `id` is the same when the request is repeated. */
   async agree(team: string, change: Change, by: string | undefined, id: string): Promise<Outcome> {
+    if (change.type !== 'remove') return this.#agree(team, change, by, id)
+    // A backup may have a team in a user's list alone. No roster names her, so no settling ends that
+    // row. It is read first, and keeps its version, so that a later joining is not undone.
+    const list = userListOf(this.peer, change.user)
+    const { value: row } = await list.get(team, this.strict)
+    const outcome = await this.#agree(team, change, by, id)
+    const isOut =
+      outcome.refusal === undefined ? outcome.users.length === 0 : outcome.refusal === 'no team'
+    if (isOut && row?.role !== undefined)
+      await this.#write(list, team, () => ({ version: row.version }), false)
+    return outcome
+  }
+
+  async #agree(team: string, change: Change, by: string | undefined, id: string): Promise<Outcome> {
     const [rows, fullUsers] = await Promise.all([this.rowsOfTeam(team), this.#fullUsers(change)])
     // Each call of `agree` leaves a key for good, also for a team that somebody has made up.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }

@@ -5,9 +5,9 @@ import { newInvitation, proofOf } from '../../../src/bindings/teams/invitations.
 import { Memberships } from '../../../src/bindings/teams/memberships.ts'
 import type { Roster } from '../../../src/bindings/teams/roster.ts'
 import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import { rosterKey } from '../../../src/bindings/teams/stored.ts'
+import { rosterKey, userListOf } from '../../../src/bindings/teams/stored.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { outcomeOf, rules, started, teamOf } from './app.ts'
+import { outcomeOf, rules, started, teamOf, without } from './app.ts'
 
 async function office() {
   const app = await started()
@@ -66,4 +66,19 @@ test('a change has the outcome of the round that counts, and not of the last one
   const outcome = await memberships.agree(id, { type: 'remove', user: 'ben' }, 'ada', 'request')
   expect((await stored()).value.members).toEqual([['ada', 'admin']])
   expect(outcome).toMatchObject({ users: ['ben'] })
+})
+
+test("a user can leave a team that a backup has in the user's own list alone", async () => {
+  const { app, id } = await office()
+  const list = userListOf(app.peer, 'ben')
+  const { value: row } = await list.get(id)
+  await app.teams.remove(id, 'ben')
+  for (const team of [id, 'unknown']) await list.update(team, () => row, { expiresAt: Infinity })
+  const ben = await app.logIn('ben')
+  for (const team of [id, 'unknown']) {
+    await outcomeOf((await teamOf(ben, team)).leave())
+    await without(ben, team)
+  }
+  await app.teams.add(id, 'ben', 'viewer')
+  expect(await app.teams.teamsOf('ben')).toMatchObject([{ id, role: 'viewer' }])
 })
