@@ -31,6 +31,12 @@ import {
 
 type TeamRows = readonly Entry<MemberRow & AboutRow>[]
 
+interface Settling {
+  /** Further users can be named until it begins. */
+  named: Set<string> | undefined
+  readonly ended: Promise<void>
+}
+
 const usersAtOnce = 32
 
 export class Memberships {
@@ -38,7 +44,7 @@ export class Memberships {
   readonly rules: CheckedRules
   readonly #renew: (user: string) => Promise<void>
   /** A hundred guests who join at once would otherwise each write the rows of all hundred. */
-  readonly #settling = new Map<string, Promise<unknown>>()
+  readonly #settling = new Map<string, Settling>()
 
   constructor(peer: Peer, rules: CheckedRules, renew: (user: string) => Promise<void>) {
     this.peer = peer
@@ -99,14 +105,27 @@ export class Memberships {
     return outcome
   }
 
-  /** Writes the rows that differ from the roster, and those of `users`. */
+  /**
+   * Writes the rows that differ from the roster, and those of `users`. The calls that wait share one
+   * turn, so a removal waits for one other, however many requests strangers send.
+   */
   settle(team: string, users: readonly string[]): Promise<void> {
-    const settle = (): Promise<void> => this.#settle(team, users)
-    const settling = (this.#settling.get(team) ?? Promise.resolve()).then(settle, settle)
-    this.#settling.set(team, settling)
-    return settling.finally(() => {
+    const last = this.#settling.get(team)
+    if (last?.named !== undefined) {
+      for (const user of users) last.named.add(user)
+      return last.ended
+    }
+    const named = new Set(users)
+    const begin = (): Promise<void> => {
+      settling.named = undefined
+      return this.#settle(team, [...named])
+    }
+    const ended = (last?.ended ?? Promise.resolve()).then(begin, begin).finally(() => {
       if (this.#settling.get(team) === settling) this.#settling.delete(team)
     })
+    const settling: Settling = { named, ended }
+    this.#settling.set(team, settling)
+    return ended
   }
 
   /** A crash can leave a member in the team's list and not in her own, which no other row shows. */

@@ -82,3 +82,21 @@ test("a user can leave a team that a backup has in the user's own list alone", a
   await app.teams.add(id, 'ben', 'viewer')
   expect(await app.teams.teamsOf('ben')).toMatchObject([{ id, role: 'viewer' }])
 })
+
+test('calls that wait to settle a team share one turn', async () => {
+  const { app, id } = await office()
+  const renewed: string[] = []
+  const [begun, held] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const memberships = new Memberships(app.peer, checkedRules(rules), user => {
+    renewed.push(user)
+    begun.resolve()
+    return held.promise
+  })
+  const first = memberships.settle(id, ['ben'])
+  await begun.promise
+  const users = ['ben', 'ben', 'ben', 'ada', 'ben']
+  const waiting = users.map(user => memberships.settle(id, [user]))
+  held.resolve()
+  await Promise.all([first, ...waiting])
+  expect(renewed.toSorted()).toEqual(['ada', 'ben', 'ben'])
+})
