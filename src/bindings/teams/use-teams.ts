@@ -37,9 +37,11 @@ export function useTeams<Rules extends TeamRules>(
   { initial }: UseTeamsOptions<Rules> = {}
 ): TeamsState<Rules> & TeamCalls<Rules> {
   const teams = session && teamsOf<TeamRules>(session, rules)
+  // Another user may have logged in since the page was rendered.
+  const own = session === undefined || session.user === initial?.user ? initial : undefined
   const early = useMemo(
-    () => beforeSession(rules, initial as UseTeamsOptions['initial']),
-    [rules, initial]
+    () => beforeKnown(rules, own as UseTeamsOptions['initial'], teams as TeamParts | undefined),
+    [rules, own, teams]
   )
   const state = useLive<TeamsState>(teams?.live(), early)
   const { found, join, can } = teams ?? early
@@ -58,12 +60,14 @@ export function useMembers<Rules extends TeamRules>(
   return useLive<MembersState<Rules>>(team?.members(), noMembers)
 }
 
-function beforeSession(
+/** A session opens before it knows its teams. The calls of the rendered teams work from then on. */
+function beforeKnown(
   rules: TeamRules,
-  initial: UseTeamsOptions['initial']
+  initial: UseTeamsOptions['initial'],
+  opened: TeamParts | undefined
 ): TeamsState & TeamCalls {
   const members = cell<MembersState>(noMembers)
-  const parts: TeamParts = {
+  const parts: TeamParts = opened ?? {
     rules: checkedRules(rules),
     user: initial?.user ?? '',
     ask: noSession,
