@@ -19,12 +19,12 @@ import { stripTypeScriptTypes } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { Browser, BrowserContextOptions } from 'playwright'
+import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { Shell } from '../setup/followed-page.ts'
 import { tool } from '../setup/installed.ts'
-import { startBrowser } from '../setup/launch.ts'
+import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
 import { getAs } from '../setup/page-requests.ts'
 import { projectFolder } from '../setup/project.ts'
@@ -40,6 +40,8 @@ const dayMs = 86_400_000
 let server: Shell
 let browser: Browser
 let ada: TaskWindow
+let ben: TaskWindow
+let link: string
 let visitors = 0
 
 function edit(file: string, from: string, to: string): void {
@@ -79,6 +81,17 @@ async function visit(path: string, options: BrowserContextOptions = {}): Promise
   return window
 }
 
+const teamsIn = ({ page }: TaskWindow): Promise<string[]> =>
+  page.getByLabel('Team').locator('option').allTextContents()
+
+/** An open WebSocket would outlast the switch, so the page loads again, from its service worker. */
+async function goOffline(window: TaskWindow): Promise<void> {
+  await window.sees('on the server')
+  await window.isInstalled()
+  await window.page.context().setOffline(true)
+  await window.page.reload()
+}
+
 async function post(path: string, headers: Record<string, string>, body: string): Promise<number> {
   const type = path.startsWith('/api/') ? 'json' : 'x-www-form-urlencoded'
   const response = await fetch(url + path, {
@@ -98,7 +111,7 @@ beforeAll(async () => {
   edit('server/main.ts', 'express()', `express().use((_, response, next) => ${setPolicy})`)
   // An action runs until the process is told to stop, and then has a write left.
   const stopping = "await new Promise(resolve => process.once('SIGTERM', resolve))"
-  const write = 'await update(takersOf(peer), id, () => user)'
+  const write = 'await update(takersOf(peer, team), id, () => user)'
   edit(
     'server/rules.ts',
     write,
@@ -106,7 +119,8 @@ beforeAll(async () => {
   )
   await new Shell(app, `${tool('vite')} build`).succeeds()
   await start()
-  browser = await startBrowser()
+  // The pages of `startBrowser` report no requests, and cannot go offline.
+  browser = await chromium.launch(launchOptions())
 }, 600_000)
 
 afterEach(({ task }) => {
@@ -125,7 +139,7 @@ test('a stranger signs up by keyboard, and is shown by name', async () => {
   await ada.attachPhoto('Buy tea')
   await ada.seesPhoto()
   await ada.sees('on the server')
-  await ada.sees('Ada <L>')
+  await ada.page.getByRole('link', { name: 'Ada <L>' }).waitFor()
   await ada.isInstalled()
   expect(ada.complaints).toEqual([])
   for (const file of ['accounts.db', 'accounts.secret'])
@@ -161,6 +175,7 @@ test('the forms say what is wrong, and lead to the rows without scripts', async 
   expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
   await visitor.enter(account.email, account.password)
   await visitor.task('Buy tea').waitFor()
+  expect(await teamsIn(visitor)).toEqual(["Ada <L>'s team"])
   expect(visitor.complaints).toEqual([])
 })
 
@@ -183,6 +198,77 @@ test('guesses are limited for each address, whatever address a visitor claims', 
   const statuses = await Promise.all([1, 2, 3, 4, 5].map(number => guess(number, '192.0.2.2')))
   expect(statuses.toSorted((a, b) => a - b)).toEqual([401, 401, 401, 429, 429])
   expect(await guess(1, '192.0.2.3')).toBe(401)
+})
+
+test('an invitation outlasts the sign-up, waits for a yes, and is in no request', async () => {
+  link = await ada.invite()
+  ben = await visit('/login')
+  const { page } = ben
+  const sent: string[] = []
+  page.context().on('request', request => {
+    sent.push(JSON.stringify([request.url(), request.headers(), request.postData()]))
+  })
+  await page.goto(link, { waitUntil: 'commit' })
+  await page.getByRole('link', { name: 'Sign up' }).click()
+  await page.waitForURL('**/signup')
+  await ben.enter('ben@tasks.example', 'black tea', 'Ben')
+  await ben.button('Join').waitFor()
+  expect(await teamsIn(ben)).toEqual(["Ben's team"])
+  // The id of a team is no secret.
+  const adasTeam = await ada.page.getByLabel('Team').inputValue()
+  expect(await (await getAs(page, `${url}/?team=${adasTeam}`)).text()).not.toMatch(/Ada|Buy tea/)
+
+  await ben.join()
+  await ben.seesPhoto()
+  expect(await page.evaluate(() => sessionStorage.getItem('invitation'))).toBeNull()
+  expect(sent.join()).toContain('/signup')
+  expect(sent.join() + server.output).not.toContain(link.slice(-32))
+})
+
+test('a comment has the name of its author, who alone can edit it', async () => {
+  await ben.comment('Buy tea', 'Green')
+  await ben.answer(ben.button('Edit'), 'Black')
+  await ada.unfold('Comments', 'Buy tea')
+  await ada.sees('Ben Black')
+  expect(await ada.button('Edit').count()).toBe(0)
+  await ben.unfold('Members')
+  expect(await ben.page.locator('.members').getByRole('button').allInnerTexts()).toEqual(['Leave'])
+})
+
+test('offline, a user founds and fills a team, and learns later that he has lost another', async () => {
+  const { page } = ben
+  await goOffline(ben)
+  await ben.add('Buy coffee')
+  await ada.answer(ada.page.locator('.members').getByRole('button', { name: 'Remove' }))
+  await ada.sees('Members (1)')
+  await ben.answer(ben.button('New team'), 'Trip')
+  await ben.task('Buy tea').waitFor({ state: 'detached' })
+  await ben.add('Pack')
+  await ben.attachPhoto('Pack')
+  await ben.seesPhoto()
+  await ben.sees('waiting for the network')
+  await page.reload()
+  await ben.task('Pack').waitFor()
+  expect(await page.locator('p', { hasText: 'Loading' }).count()).toBe(0)
+
+  await page.context().setOffline(false)
+  await ben.button('Dismiss').click()
+  await ben.sees('on the server')
+  expect(await teamsIn(ben)).toEqual(["Ben's team", 'Trip'])
+  expect(await (await getAs(page, page.url())).text()).toContain('value="Pack"')
+  expect(await ada.task('Buy coffee').count()).toBe(0)
+})
+
+test('a link that is pasted into an open tab leaves the address bar, and lets no removed member in', async () => {
+  const { page } = ben
+  onTestFinished(() => page.context().close())
+  await page.goto(url)
+  await page.goto(link)
+  await ben.button('Join').click()
+  expect(page.url()).toBe(`${url}/`)
+  await ben.sees('This invitation has expired, or was withdrawn.')
+  await ben.button('Decline').click()
+  await ben.button('Join').waitFor({ state: 'detached' })
 })
 
 test('a visit extends the login in the browser too', async () => {

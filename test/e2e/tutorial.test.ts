@@ -69,9 +69,22 @@ async function edit(blocks: readonly Step[]): Promise<void> {
   await poll('the app server', () => reloads() > before)
 }
 
-async function logIn(user: string): Promise<TaskWindow> {
+/** A changed model reloads a page twice. The second time must not interrupt the next step. */
+async function changeModel(blocks: readonly Step[]): Promise<void> {
+  await edit(blocks)
+  for (const window of [ada, ben]) await window.seesDone('Buy green tea')
+  for (const { page } of [ada, ben])
+    await poll('a new page', () =>
+      page.goto(url).then(
+        () => true,
+        () => false
+      )
+    )
+}
+
+async function logIn(user: string, link = url): Promise<TaskWindow> {
   const window = new TaskWindow(await (await browser.newContext()).newPage())
-  await window.page.goto(url, { waitUntil: 'commit' })
+  await window.page.goto(link, { waitUntil: 'commit' })
   await window.page.getByRole('link', { name: `Log in as ${user}` }).click()
   return window
 }
@@ -103,11 +116,12 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('two windows share tasks and photos', async () => {
+test('an invited user shares tasks and photos', async () => {
   followCode(app, blocksOf(2, false))
   ada = await logIn('ada')
   await ada.add('Buy tea')
-  ben = await logIn('ben')
+  ben = await logIn('ben', await ada.invite())
+  await ben.join()
   await ben.attachPhoto('Buy tea')
   await ada.seesPhoto()
   await ada.sees('on the server')
@@ -115,7 +129,7 @@ test('two windows share tasks and photos', async () => {
 })
 
 test('a user removes the photo of another, and the server deletes it', async () => {
-  const stored = (): string[] => globSync('data/uploads/ben/tasks/*', { cwd: app })
+  const stored = (): string[] => globSync('data/uploads/ben/tasks*/*', { cwd: app })
   expect(stored()).toHaveLength(1)
   await ada.press('Buy tea', 'Remove photo')
   await poll('the delete', () => stored().length === 0)
@@ -150,16 +164,8 @@ test('offline edits merge, and only one user gets the task', async () => {
 })
 
 test('a new field is shown while the server runs', async () => {
-  await edit(blocksOf(4, false))
+  await changeModel(blocksOf(4, false))
   for (const window of [ada, ben]) await window.sees('Votes: 0')
-  // A changed model reloads a page twice. The second time must not interrupt the next step.
-  for (const { page } of [ada, ben])
-    await poll('a new page', () =>
-      page.goto(url).then(
-        () => true,
-        () => false
-      )
-    )
 })
 
 test('the counter adds up offline votes', long, async () => {
@@ -174,13 +180,23 @@ test('the counter adds up offline votes', long, async () => {
   expect([...ada.complaints, ...ben.complaints]).toEqual([])
 })
 
-test('a user without the grant cannot write, and is told', async () => {
-  await edit(blocksOf(5, false))
-  await ben.seesDone('Buy green tea')
-  await ben.add('Buy coffee')
-  await ben.sees(/grant|permission/)
-  await ben.task('Buy coffee').waitFor({ state: 'detached' })
-  expect(await ada.task('Buy coffee').count()).toBe(0)
+test('a page draws only the buttons of its role, also after the rules have changed', async () => {
+  const buttonsOfTask = (): Promise<string[]> =>
+    ben.task('Buy green tea').getByRole('button').allInnerTexts()
+  await ben.comment('Buy green tea', 'Sencha, please')
+  await ada.unfold('Comments', 'Buy green tea')
+  await ada.sees('ben Sencha, please')
+  expect(await ada.button('Edit').count()).toBe(0)
+  await ada.setRole('ben', 'viewer')
+  await ben.page.getByLabel('New task').waitFor({ state: 'detached' })
+  expect(await buttonsOfTask()).toEqual(['Edit', 'Remove', 'Send'])
+
+  await changeModel(blocksOf(5, false))
+  await ben.unfold('Comments', 'Buy green tea')
+  await ben.sees('ben Sencha, please')
+  expect(await buttonsOfTask()).toEqual([])
+  await ada.setRole('ben', 'member')
+  await ben.page.getByLabel('New task').waitFor()
 })
 
 test('the new rule refuses a task that is done', async () => {
@@ -190,7 +206,7 @@ test('the new rule refuses a task that is done', async () => {
   await ben.seesDone('Bake a cake')
   await ben.press('Bake a cake', 'Take')
   await ben.sees('That task is done.')
-  expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('1 passed')
+  expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('3 passed')
 })
 
 test('the routes refuse who is not logged in, and the data folder is not served', async () => {
@@ -212,7 +228,7 @@ test('signing out asks about a refused action, and leaves no task and no login',
   await ben.sees('That task is done.')
   const asked = page.waitForEvent('dialog')
   await page.getByRole('button', { name: 'Sign out' }).click()
-  expect((await asked).message()).toMatch(/not saved: [12]\./)
+  expect((await asked).message()).toMatch(/not saved: 1\./)
   await (await asked).accept()
   await ben.sees('Sample login')
   const left = await page.evaluate(() => indexedDB.databases())
@@ -248,6 +264,10 @@ test('on the folder of development, production has no sample user, and a strange
   await ada.sees('Use your address at tasks.example.')
   await ada.enter('ada@tasks.example', 'green tea', 'Ada Lovelace')
   await ada.add('Lay the table')
+  await ada.add('Bake bread')
+  await ada.task('Bake bread').getByLabel('Done').click()
+  await ada.seesDone('Bake bread')
+  expect(await ada.page.getByRole('listitem').count()).toBe(2)
   await ada.press('Lay the table', 'Take')
   await ada.sees('taken by Ada Lovelace')
   await ada.sees('on the server')
@@ -256,9 +276,9 @@ test('on the folder of development, production has no sample user, and a strange
 test('the built app has its rows in the HTML, and no cache keeps them', async () => {
   const response = await getAs(ada.page, url)
   expect(response.headers()['cache-control']).toBe('private, no-store')
-  expect(await response.text()).toMatch(/>Ada Lovelace<.*taken by.*value="Lay the table"/)
+  expect(await response.text()).toMatch(/>Ada Lovelace<.*value="Lay the table".*taken by/)
   expect(await response.text()).not.toMatch(/<script(?! type=)|javascript:/)
-  expect(await (await fetch(url)).text()).not.toContain('Bake a cake')
+  expect(await (await fetch(url)).text()).not.toContain('Bake bread')
   await ada.isInstalled()
   expect(
     await ada.page.evaluate(async () => [
@@ -280,7 +300,7 @@ test('the bundle of the app server is not served', async () => {
 test('the built app opens without its server', async () => {
   await server?.stop()
   await ada.page.reload()
-  await ada.seesDone('Bake a cake')
+  await ada.seesDone('Bake bread')
   await ada.sees('taken by Ada Lovelace')
   await ada.add('Wash up')
   await ada.sees('waiting for the network')
@@ -359,7 +379,7 @@ test('signing out without the server asks first, and ends the login at the next 
   const asked = page.waitForEvent('dialog')
   await button.click()
   await (await asked).dismiss()
-  await ada.seesDone('Bake a cake')
+  await ada.seesDone('Bake bread')
   page.once('dialog', dialog => void dialog.accept())
   await button.click()
   await ada.sees('Signed out.')

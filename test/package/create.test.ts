@@ -15,7 +15,7 @@ test.each([
   ['a tarball', /\/path\/to\/dynamesh-\S+/, './dynamesh-*.tgz'],
   ['git', /git\+URL/, `git+file://${projectFolder}`]
 ])(
-  'an app that is made from %s passes its test',
+  'an app that is made from %s passes its tests',
   { ...long, timeout: 900_000 },
   async (_, from, to) => {
     const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
@@ -26,7 +26,7 @@ test.each([
       'cd my-app; npm install; npm test'
     ]
     const shell = new Shell(folder, script.join('\n'), { npm_config_yes: 'true' })
-    expect(await shell.succeeds()).toContain('1 passed')
+    expect(await shell.succeeds()).toContain('3 passed')
     expect(existsSync(join(folder, 'my-app/.gitignore'))).toBe(true)
   }
 )

@@ -131,7 +131,10 @@ test(
     })
     const cookie = signedUp.headers.getSetCookie().join('; ')
     expect(await (await fetch(origin, { headers: { cookie } })).text()).toContain('>Ada</a>')
-    expect(await run(`dynamesh list names --data ${folder}/data`).succeeds()).toContain('Ada')
+    const session = await fetch(`${origin}/api/auth/get-session`, { headers: { cookie } })
+    const { user } = (await session.json()) as { user: { id: string } }
+    const listing = run(`dynamesh list account:${user.id} --data ${folder}/data`)
+    expect(await listing.succeeds()).toContain('Ada')
     await container.stop('SIGTERM')
     await container.succeeds()
     expect(files()).toEqual(built)

@@ -43,6 +43,47 @@ export class TaskWindow {
     await this.task(title).getByRole('button', { name }).click()
   }
 
+  /** Opens the members of the team, or the comments on a task. */
+  async unfold(what: 'Members' | 'Comments', title?: string): Promise<void> {
+    const within = title === undefined ? this.page : this.task(title)
+    const details = within.locator('details', { has: this.page.getByText(new RegExp(`^${what}`)) })
+    if ((await details.getAttribute('open')) === null) await details.locator('summary').click()
+  }
+
+  /** Resolves to the link of a new invitation. */
+  async invite(): Promise<string> {
+    await this.unfold('Members')
+    await this.button('Invite').click()
+    return this.page.getByLabel('Link to send').inputValue()
+  }
+
+  /** Confirms the invitation that this window has opened, and waits for its team. */
+  async join(): Promise<void> {
+    await this.button('Join').click()
+    await this.button('Join').waitFor({ state: 'detached' })
+  }
+
+  async setRole(name: string, role: string): Promise<void> {
+    await this.unfold('Members')
+    await this.page.getByLabel(`Role of ${name}`).selectOption(role)
+  }
+
+  async comment(title: string, text: string): Promise<void> {
+    await this.unfold('Comments', title)
+    await this.task(title).getByLabel('New comment').fill(text)
+    await this.press(title, 'Send')
+  }
+
+  /** Presses a button that opens a dialog of the browser, and answers that. */
+  async answer(button: Locator, text?: string): Promise<void> {
+    this.page.once('dialog', dialog => void dialog.accept(text))
+    await button.click()
+  }
+
+  button(name: string): Locator {
+    return this.page.getByRole('button', { name, exact: true })
+  }
+
   async attachPhoto(title: string): Promise<void> {
     // The field is disabled until the session has opened, and Playwright would set it all the same.
     await this.task(title)

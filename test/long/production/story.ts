@@ -128,6 +128,8 @@ async function goLive(): Promise<void> {
   await operator.run([...commands.slice(0, -2), proxyCommands()].join('\n'))
   ada = await enter('ada', 'signup')
   ben = await enter('ben', 'signup')
+  await ben.window.page.goto(await ada.window.invite())
+  await ben.window.join()
   await ben.window.addWithPhoto('Buy tea', 'large')
   await ada.window.press('Buy tea', 'Take')
   ledger.note('Buy tea', { taker: 'ada', hasFile: true })
@@ -135,7 +137,7 @@ async function goLive(): Promise<void> {
   assert.match(await operator.follow('Look inside'), /^cluster +my-app$[^]*Buy tea/m)
   assert.equal((await fetch(`${url}mesh/health`)).status, 200)
   assert.equal((await fetch(`${url}login/ada`, { redirect: 'manual' })).status, 404)
-  tell('status, list and the health check reach the app, and it has no sample login')
+  tell('status, export and the health check reach the app, and it has no sample login')
 }
 
 async function rowsAreRendered(): Promise<void> {

@@ -1,11 +1,13 @@
-/** The list of tasks. An edit is on the screen at once, so the page keeps no copy of the data. */
+/** The user's teams, of which one is shown. */
 import { isStoreError } from 'dynamesh'
-import { useEdits, useEntries, useSyncState } from 'dynamesh/react'
+import { useEntry, useSyncState } from 'dynamesh/react'
+import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
-import { namesOf, takersOf, tasksOf, type FirstRows } from '../model.ts'
+import { accountOf, rules, shownTeam, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
+import { Invitation } from './invitation.tsx'
 import { Problems } from './problems.tsx'
-import { TaskRow } from './task-row.tsx'
+import { TaskList } from './task-list.tsx'
 
 interface Props {
   user: string
@@ -15,24 +17,28 @@ interface Props {
 }
 
 export function App({ user, session, rows }: Props) {
-  const peer = session?.peer
-  const tasks = useEdits(peer, tasksOf, rows?.tasks)
-  const { entries, isKnown, error } = useEntries(peer && tasksOf(peer), { initial: rows?.tasks })
-  // One watch of the list is far cheaper than a `useEntry` in each row.
-  const taken = useEntries(peer && takersOf(peer), { initial: rows?.takers }).entries
-  const named = useEntries(peer && namesOf(peer), { initial: rows?.names }).entries
-  const names = new Map(named.map(({ id, value }) => [id, value]))
-  const takers = new Map(taken.map(({ id, value }) => [id, names.get(value) || 'somebody']))
+  const account = session && accountOf(session.peer, user)
+  const ownName = useEntry(account, 'name', { initial: rows?.name }).value
+  const { teams, isKnown, isFull, error, found, join } = useTeams(session, rules, { initial: rows })
+  const [chosen, setChosen] = useState(
+    rows?.team ?? new URL(location.href).searchParams.get('team')
+  )
+  const team = shownTeam(teams, chosen)
+  // The page stays with its team when the user joins another one elsewhere.
+  if (team && !chosen) setChosen(team.id)
   const sync = useSyncState(session)
   // What the user did to the HTML before this script ran would be lost.
   const [isHydrated, setHydrated] = useState(rows === undefined)
   useEffect(() => setHydrated(true), [])
 
-  function add(form: FormData) {
-    // Entries are listed in the order of their ids, so an id begins with the time.
-    const id = `${Date.now()}-${crypto.randomUUID()}`
-    const title = form.get('title') as string
-    void tasks.put(id, { title, done: false, photo: null })
+  function show(id: string) {
+    setChosen(id)
+    history.replaceState(null, '', `?team=${id}`)
+  }
+
+  function foundTeam() {
+    const name = prompt('The name of the new team')
+    if (name) void found(name).then(show)
   }
 
   return (
@@ -40,30 +46,35 @@ export function App({ user, session, rows }: Props) {
       <header>
         <h1>Tasks</h1>
         <output>{sync}</output>
-        <a href='/login'>{names.get(user) || 'Account'}</a>
+        <a href='/login'>{ownName || 'Account'}</a>
         <button disabled={!session} onClick={() => session && signOut(session)}>
           Sign out
         </button>
       </header>
       <Problems session={session} />
-      {/* For an action, the server would add an inline script, which a strict policy blocks. */}
-      <form action={isHydrated ? add : undefined}>
-        <input name='title' aria-label='New task' placeholder='New task' required />
-        <button>Add</button>
-      </form>
-      {!isKnown && <p>{error?.message ?? 'Loading'}</p>}
-      <ul>
-        {entries.map(({ id, value }) => (
-          <TaskRow
-            key={id}
-            session={session}
-            tasks={tasks}
-            id={id}
-            task={value}
-            taker={takers.get(id)}
-          />
-        ))}
-      </ul>
+      {session && <Invitation join={isFull ? undefined : code => join(code).then(show)} />}
+      <nav>
+        {team ? (
+          <select
+            aria-label='Team'
+            disabled={!session}
+            value={team.id}
+            onChange={event => show(event.target.value)}
+          >
+            {teams.map(({ id, name }) => (
+              <option key={id} value={id}>
+                {name}
+              </option>
+            ))}
+          </select>
+        ) : (
+          <span>{isKnown ? 'You are in no team.' : (error?.message ?? 'Loading')}</span>
+        )}
+        <button disabled={!session || isFull} onClick={foundTeam}>
+          New team
+        </button>
+      </nav>
+      {team && <TaskList key={team.id} {...{ session, team, ownName, rows }} />}
     </fieldset>
   )
 }
@@ -75,7 +86,6 @@ async function signOut(session: AppSession) {
   } catch (error) {
     if (!isStoreError(error) || error.code !== 'ERR_UNSENT_WRITES') throw error
     const question = `Changes that are not saved: ${String(error.details['total'])}. Sign out anyway?`
-    // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
     if (confirm(question)) await session.signOut({ force: true })
   }
 }

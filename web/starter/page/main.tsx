@@ -2,7 +2,12 @@
 import { takeRendered } from 'dynamesh/rendered'
 import { createRoot, hydrateRoot } from 'react-dom/client'
 import type { FirstRows } from '../model.ts'
+import { keepInvitation } from './invitation.tsx'
 import { Page } from './page.tsx'
+
+keepInvitation()
+// A link that is pasted into this tab loads no new page.
+addEventListener('hashchange', keepInvitation)
 
 const root = document.querySelector('#app') as HTMLElement
 // There are none in development, or when the page comes from the service worker.

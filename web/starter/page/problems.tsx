@@ -49,6 +49,5 @@ function isStuck(problem: SessionProblem) {
 async function dismiss(problem: SessionProblem) {
   const warning = 'This device has the only copy of the photo. Delete it?'
   const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
-  // oxlint-disable-next-line no-alert -- The browser's own dialog keeps the starter small.
   if (!isOnlyCopy || confirm(warning)) await problem.discard()
 }

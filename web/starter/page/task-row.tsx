@@ -2,25 +2,34 @@
 import { useFile } from 'dynamesh/files/react'
 import { useActions } from 'dynamesh/react'
 import type { Edits } from 'dynamesh/rendered'
-import type { Task } from '../model.ts'
+import type { ReactNode } from 'react'
+import { mayTake, tasksOf, type AppTeam, type Task } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 
 interface Props {
   session: AppSession | undefined
+  team: AppTeam
   tasks: Edits<Task>
   id: string
   task: Task
   taker: string | undefined
+  children: ReactNode
 }
 
-export function TaskRow({ session, tasks, id, task, taker }: Props) {
+export function TaskRow({ session, team, tasks, id, task, taker, children }: Props) {
   const { actions, files } = session ?? {}
   const isAsking = useActions(actions).waiting.some(({ input }) => input.id === id)
   const photo = useFile(files, task.photo)
+  const mayEdit = team.can('edit', 'tasks', id)
 
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
-  const attach = async (file?: File) =>
-    file && files && edit({ photo: await files.add('tasks', file) })
+  const take = () => actions?.send('take', { team: team.id, id })
+
+  async function attach(file: File | undefined) {
+    if (!file || !session) return
+    // Under the name of the list, a photo is open to the same users as its task.
+    await edit({ photo: await session.files.add(tasksOf(session.peer, team.id).list, file) })
+  }
 
   async function removePhoto() {
     // A delete is final, so it comes after the edit, which may fail.
@@ -33,39 +42,45 @@ export function TaskRow({ session, tasks, id, task, taker }: Props) {
       <input
         type='checkbox'
         aria-label='Done'
+        disabled={!mayEdit}
         checked={task.done}
         onChange={event => edit({ done: event.target.checked })}
       />
       <input
         aria-label='Title'
+        readOnly={!mayEdit}
         value={task.title}
         onChange={event => edit({ title: event.target.value })}
       />
-      {taker ? (
-        <span>taken by {taker}</span>
-      ) : (
-        <button disabled={!actions || isAsking} onClick={() => actions?.send('take', { id })}>
+      {taker && <span>taken by {taker}</span>}
+      {!taker && mayTake(team.role) && (
+        <button disabled={!actions || isAsking} onClick={take}>
           {isAsking ? 'Asking' : 'Take'}
         </button>
       )}
-      <label>
-        Photo
-        <input
-          type='file'
-          disabled={!files}
-          accept='image/*'
-          onChange={event => attach(event.target.files?.[0])}
-        />
-      </label>
-      {task.photo && (
-        <button disabled={!files} onClick={removePhoto}>
-          Remove photo
-        </button>
+      {mayEdit && (
+        <>
+          <label>
+            Photo
+            <input
+              type='file'
+              disabled={!files}
+              accept='image/*'
+              onChange={event => attach(event.target.files?.[0])}
+            />
+          </label>
+          {task.photo && (
+            <button disabled={!files} onClick={removePhoto}>
+              Remove photo
+            </button>
+          )}
+          <button onClick={() => tasks.delete(id)}>Delete</button>
+        </>
       )}
-      <button onClick={() => tasks.delete(id)}>Delete</button>
       {task.photo && (
         <figure>{photo.url ? <img src={photo.url} alt={task.title} /> : photo.state}</figure>
       )}
+      {children}
     </li>
   )
 }

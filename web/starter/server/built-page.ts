@@ -2,34 +2,39 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { nodejsListener, type HttpLogin } from 'dynamesh/http'
-import { renderedEntries } from 'dynamesh/rendered'
-import type { AppServer } from 'dynamesh/server'
+import { renderedEntries, renderedEntry } from 'dynamesh/rendered'
 import express, { Router } from 'express'
-import { namesOf, takersOf, tasksOf } from '../model.ts'
+import { accountOf, namesOf, shownTeam, takersOf, tasksOf } from '../model.ts'
 import type * as Built from '../page/render.tsx'
+import type { Mesh } from './rules.ts'
 
 /** The page has one user's data, so no cache may keep it. */
 const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'private, no-store' }
 
-export async function builtPage(mesh: AppServer) {
+export async function builtPage(mesh: Mesh) {
   if (!existsSync('dist')) throw new Error('The page is not built. Run "npm run build" first.')
   const empty = readFileSync('dist/index.html', 'utf8')
   const { render } = (await import(pathToFileURL('dist-server/render.js').href)) as typeof Built
 
-  async function withRows(login: HttpLogin) {
-    const [tasks, takers, names] = await Promise.all([
-      renderedEntries(tasksOf(mesh.peer), login),
-      renderedEntries(takersOf(mesh.peer), login),
-      renderedEntries(namesOf(mesh.peer), login)
+  async function withRows(login: HttpLogin, url: URL) {
+    const { user } = login
+    const teams = await mesh.teams.teamsOf(user)
+    const team = shownTeam(teams, url.searchParams.get('team'))?.id
+    if (team === undefined) return empty
+    const [name, tasks, takers, names] = await Promise.all([
+      renderedEntry(accountOf(mesh.peer, user), 'name', login),
+      renderedEntries(tasksOf(mesh.peer, team), login),
+      renderedEntries(takersOf(mesh.peer, team), login),
+      renderedEntries(namesOf(mesh.peer, team), login)
     ])
-    const app = render({ user: login.user, tasks, takers, names })
+    const app = render({ user, name, teams, team, tasks, takers, names })
     return empty.replace(/(?<=<main id="app">).*(?=<\/main>)/s, () => app)
   }
 
   async function answer(request: Request) {
     const html = await mesh
       .login(request)
-      .then(login => login && withRows(login))
+      .then(login => login && withRows(login, new URL(request.url)))
       .catch(console.error)
     // The empty page reads its rows by itself, or leads to the login.
     return new Response(html ?? empty, { headers })

@@ -6,10 +6,11 @@ import { betterAuth, type BetterAuthOptions } from 'better-auth'
 import { createAuthMiddleware } from 'better-auth/api'
 import { getMigrations } from 'better-auth/db/migration'
 import { toNodeHandler } from 'better-auth/node'
-import type { Peer } from 'dynamesh'
+import { isStoreError } from 'dynamesh'
 import { Router, text } from 'express'
-import { namesOf } from '../model.ts'
+import { accountOf } from '../model.ts'
 import { loginPages } from './login-pages.ts'
+import type { Mesh } from './rules.ts'
 import { sampleLogin } from './sample-login.ts'
 import { data, isDevelopment, origin } from './settings.ts'
 
@@ -22,7 +23,7 @@ export interface Login {
 /** Development has accounts of its own, so its sample users never reach production. */
 const accounts = `${data}/${isDevelopment ? 'dev-accounts' : 'accounts'}`
 
-export async function openLogin(peer: Peer): Promise<Login> {
+export async function openLogin(mesh: Mesh): Promise<Login> {
   const database = new DatabaseSync(`${accounts}.db`, { timeout: 5000 })
   chmodSync(`${accounts}.db`, 0o600)
   const options: BetterAuthOptions = {
@@ -32,10 +33,9 @@ export async function openLogin(peer: Peer): Promise<Login> {
     emailAndPassword: { enabled: true },
     rateLimit: { enabled: true },
     hooks: {
-      // Pages read the names from a collection, so they have them offline too.
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
-        if (user) await namesOf(peer).put(user.id, user.name.slice(0, 40)).catch(console.error)
+        if (user) await welcome(mesh, user.id, user.name.slice(0, 40)).catch(console.error)
       })
     }
   }
@@ -59,6 +59,16 @@ export async function openLogin(peer: Peer): Promise<Login> {
     routes,
     userOf: async ({ headers }) => (await auth.api.getSession({ headers, query }))?.user.id
   }
+}
+
+/** Gives a user her name and a first team. That has her id, so two devices cannot make two. */
+async function welcome({ peer, teams }: Mesh, user: string, name: string) {
+  await accountOf(peer, user).put('name', name)
+  if ((await teams.teamsOf(user)).length > 0) return
+  await teams.found(user, `${name}'s team`, { id: user }).catch((error: unknown) => {
+    const isDeleted = isStoreError(error) && error.code === 'ERR_NOT_FOUND'
+    if (!isDeleted) throw error
+  })
 }
 
 function secretIn(file: string) {

@@ -1,25 +1,45 @@
-/** Tries the rules with real peers, whose disks and network are in memory. */
-import { actionsOf, serveActions } from 'dynamesh/actions'
-import { testCluster } from 'dynamesh/testing'
+/** Tries the roles and the action with real peers, whose disks and network are in memory. */
+import { ownId } from 'dynamesh/teams'
+import { testApp } from 'dynamesh/testing'
 import { expect, onTestFinished, test } from 'vitest'
-import { takersOf } from '../model.ts'
-import { defineActions, grantsOf, type AppActions } from './rules.ts'
+import { commentsOf, namesOf, rules, takersOf } from '../model.ts'
+import { defineActions } from './rules.ts'
 
-test('Ada cannot take a task that Ben took while she was offline', async () => {
-  const cluster = await testCluster()
-  onTestFinished(() => cluster.stop())
-  serveActions(cluster.server, defineActions(cluster.server))
-  const ada = await cluster.device({ user: 'ada', grants: grantsOf('ada') })
-  const ben = await cluster.device({ user: 'ben', grants: grantsOf('ben') })
-  const ofAda = actionsOf<AppActions>(ada, 'ada')
-  const ofBen = actionsOf<AppActions>(ben, 'ben')
-  const id = 'buy-tea'
+const slow = { timeout: 30_000 }
+const tea = { team: 'flat', id: 'buy-tea' }
 
-  ada.cutNetwork(true)
-  const late = await ofAda.send('take', { id })
-  await ofBen.answer(await ofBen.send('take', { id }))
-  ada.cutNetwork(false)
+async function startFlat() {
+  const app = await testApp({ teams: rules, actions: defineActions })
+  onTestFinished(() => app.stop())
+  await app.teams.found('ada', 'Our flat', { id: 'flat' })
+  await app.teams.add('flat', 'ben', 'member')
+  return { app, ada: await app.logIn('ada'), ben: await app.logIn('ben') }
+}
 
-  expect((await ofAda.answer(late)).refusal?.reason).toBe('That task is taken already.')
-  expect((await takersOf(ada).get(id)).value).toBe('ben')
-}, 30_000)
+test('Ada cannot take a task that Ben took while she was offline', slow, async () => {
+  const { ada, ben } = await startFlat()
+  ada.peer.cutNetwork(true)
+  const late = await ada.actions.send('take', tea)
+  await ben.actions.answer(await ben.actions.send('take', tea))
+  ada.peer.cutNetwork(false)
+
+  expect((await ada.actions.answer(late)).refusal?.reason).toBe('That task is taken already.')
+  expect((await takersOf(ada.peer, 'flat').get(tea.id)).value).toBe('ben')
+})
+
+test("not even an admin can change Ben's comment", slow, async () => {
+  const { ada, ben } = await startFlat()
+  const id = ownId('ben')
+  await commentsOf(ben.peer, 'flat').put(id, { task: tea.id, text: 'Green, please' })
+
+  const forged = commentsOf(ada.peer, 'flat').put(id, { task: tea.id, text: 'Black, please' })
+  await expect(forged).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('a stranger takes no task, and reads no name', slow, async () => {
+  const eve = await (await startFlat()).app.logIn('eve')
+  const { refusal } = await eve.actions.answer(await eve.actions.send('take', tea))
+
+  expect(refusal?.reason).toBe('You may not take this task.')
+  await expect(namesOf(eve.peer, 'flat').entries()).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+})

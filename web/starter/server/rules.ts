@@ -1,31 +1,24 @@
-/** What users may do: the grants for their own edits, and the actions that the server decides. */
-import type { Peer, TicketGrant } from 'dynamesh'
+/** The actions: changes that the server decides, because a role alone cannot say who may. */
+import type { Peer } from 'dynamesh'
 import { defineAction, refuse } from 'dynamesh/actions'
+import type { AppServer } from 'dynamesh/server'
 import type { Session } from 'dynamesh/session'
+import type { TeamServer } from 'dynamesh/teams/server'
 import { z } from 'zod'
-import { takersOf } from '../model.ts'
+import { mayTake, takersOf, type rules } from '../model.ts'
 
-export function grantsOf(user: string): TicketGrant[] {
-  return [
-    { prefix: 'tasks', read: true, write: user !== 'guest' },
-    // Nobody may write these, so a rule can trust them. A user could forge any field of a task.
-    { prefix: 'takers', read: true },
-    { prefix: 'names', read: true }
-  ]
-}
-
-export function defineActions(peer: Peer) {
+export function defineActions(peer: Peer, teams: TeamServer<typeof rules>) {
   return {
     take: defineAction({
-      input: z.object({ id: z.string().max(100) }),
+      input: z.object({ team: z.string().max(100), id: z.string().max(100) }),
       // `decide` may run more than once, so it changes nothing. It returns a plan for `apply`.
-      async decide({ id }, { user, claim }) {
-        if (user === 'guest') return refuse('A guest cannot take a task.')
-        if (!(await claim(`task/${id}`))) return refuse('That task is taken already.')
-        return { id }
+      async decide({ team, id }, { user, claim }) {
+        if (!mayTake(await teams.roleOf(team, user))) return refuse('You may not take this task.')
+        if (!(await claim(`task/${team}/${id}`))) return refuse('That task is taken already.')
+        return { team, id }
       },
-      async apply({ id }, { user, update }) {
-        await update(takersOf(peer), id, () => user)
+      async apply({ team, id }, { user, update }) {
+        await update(takersOf(peer, team), id, () => user)
       }
     })
   }
@@ -33,3 +26,4 @@ export function defineActions(peer: Peer) {
 
 export type AppActions = ReturnType<typeof defineActions>
 export type AppSession = Session<AppActions>
+export type Mesh = AppServer<void, typeof rules>

@@ -2,7 +2,7 @@
 import type { Auth } from 'better-auth'
 import { Router, type Request } from 'express'
 
-const users = ['ada', 'ben', 'guest']
+const users = ['ada', 'ben', 'cara']
 
 export const sampleLinks = `<h2>Sample login</h2>
 ${users.map(user => `<p><a href="/login/${user}">Log in as ${user}</a>`).join('')}`
