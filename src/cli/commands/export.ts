@@ -122,7 +122,8 @@ async function writeLines(
   } finally {
     terminal.redraw('')
   }
-  if (entries === 0)
+  // A name that the model does not know is more likely mistyped than empty.
+  if (entries === 0 && formats.optionsOf(selection.list ?? '') === undefined)
     throw new StoreError('ERR_NOT_FOUND', `There is no entry of ${selection.text}.`)
   await write(Buffer.from(text))
   return { entries, asBytes }

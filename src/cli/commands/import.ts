@@ -74,6 +74,7 @@ async function run(invocation: Invocation, importing: Importing): Promise<void> 
   const { added, changed, unchanged, leftOut } = pass.counts
   if (selection !== undefined && leftOut > 0 && added + changed + unchanged === 0)
     throw new StoreError('ERR_NOT_FOUND', `${name} has no record of ${selection.text}.`)
+  if (added + changed + unchanged + leftOut === 0) terminal.note(`warning: ${name} has no records`)
   const isShown = isDry
     ? !isJson
     : !invocation.switch('yes') && (!isJson || terminal.stdinIsTerminal)

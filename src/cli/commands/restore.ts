@@ -84,7 +84,7 @@ export const restoreCommand: Command = {
 function keptOutText(count: number | undefined, name: string): string {
   const fact =
     count === undefined
-      ? 'Later writes or deletes may have kept values out; too few peers answer to count them'
+      ? 'Later writes or deletes may have kept values out, which could not be counted'
       : `Later writes or deletes have kept out ${counted(count, 'value')} of the backup`
   return `${fact}. To bring a list back as it was: dynamesh undo ${name} --list LIST`
 }

@@ -1,5 +1,6 @@
 /** Collects what is wrong with a file, so that one run names several mistakes. */
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { reasonOf } from '../../support/text.ts'
 import type { RecordText } from './record-texts.ts'
 
 type Place = Omit<RecordText, 'text'>
@@ -31,10 +32,11 @@ export class BadRecords {
     try {
       return work()
     } catch (error) {
-      const offset = isStoreError(error) ? error.details['offset'] : undefined
+      const why = reasonOf(error)
+      const offset = (isStoreError(error) ? error.details['offset'] : undefined) ?? fieldIn(record, why)
       this.add(
         typeof offset === 'number' ? placeIn(record, offset) : record,
-        error instanceof Error ? error.message : String(error)
+        why
       )
       return undefined
     }
@@ -54,6 +56,14 @@ export class BadRecords {
       { details: { problems } }
     )
   }
+}
+
+/** Where a record of several lines has the field that a data type names, if it has it once. */
+function fieldIn({ text }: RecordText, why: string): number | undefined {
+  const [, misfit, unknown] = /^The field (.+?) does not fit|got one with "(.*)"\.$/.exec(why) ?? []
+  const name = `"${misfit ?? unknown}":`
+  const offset = text.indexOf(name)
+  return offset >= 0 && offset === text.lastIndexOf(name) && text.includes('\n') ? offset : undefined
 }
 
 /** A line without its closing brace runs into the next record, but is the one to mend. */

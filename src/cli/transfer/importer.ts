@@ -183,6 +183,7 @@ async function* stepsOf(
 function valueIn({ text }: RecordText): unknown {
   const parsed = parseJson(text)
   if ('value' in parsed) return parsed.value
+  if (!/^[{/#]/.test(text)) throw bad('this is no JSON record, which begins with {')
   throw bad(parsed.why, { offset: parsed.offset })
 }
 

@@ -25,7 +25,7 @@ export function writesOf(
   }
   if (format === undefined) {
     const list = JSON.stringify(entryNameOf(key)?.[0] ?? '')
-    throw bad(`no model has the list ${list}; name the app's with --model FILE`)
+    throw bad(`the type of the list ${list} is not known; check its name, and give a --model FILE that opens it`)
   }
   const { value, error } = format.read(siblings)
   if (error !== undefined)

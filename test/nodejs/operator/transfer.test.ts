@@ -58,6 +58,7 @@ test('an export decrypts only with the model, and asks before it replaces a file
   expect((await run([...words, ...withModel])).code).toBe(64)
   expect((await run(['export', 'out', '--list', 'secret', '--yes'])).code).toBe(1)
   await secretsOf(peer).delete('door')
+  expect(await ok('export', 'none', '--list', 'secrets', ...withModel)).toMatchObject({ entries: 0 })
   await ok('import', 'out')
   await ok(...words, '--yes', ...withModel)
   expect(JSON.parse(await readFile(join(folder, 'out'), 'utf8'))).toEqual({
@@ -94,6 +95,19 @@ test('an import takes the forms in which people save JSON', async () => {
   }
 })
 
+test('an expiry is a time with its zone, and an empty file gets a warning', async () => {
+  const { run } = await book()
+  const said = async (expiresAt: string): Promise<string> => {
+    const stdin = JSON.stringify({ list: 'expenses', id: 'a', value: {}, expiresAt })
+    const { text, stderr } = await run(['import', '-', '--dry-run', ...withModel], { stdin })
+    return text + stderr
+  }
+  expect(await said('2999-01-31 12:00:00+0100')).toMatch(/^1 to add/)
+  expect(await said('2001-01-31T12:00:00Z')).toMatch(/^0 to add.*1 left out/)
+  expect(await said('2999-01-31T12:00:00')).toContain('line 1: the field expiresAt')
+  expect((await run(intoExpenses)).stderr).toContain('has no records')
+})
+
 test('records and their lines are the same wherever a read ends', async () => {
   const cut = (bytes: Buffer, at: number) =>
     Readable.from(
@@ -120,7 +134,8 @@ test('a bad record is named with its line and field, before anything is written'
     ['{"id":"x","title":"cut', 'line 301, column 23: a text has no closing quote'],
     ['{"id":1234567890123456789}', 'the field id has a number that JavaScript would round'],
     ['{"id":"5"}', 'line 301: the id of ["expenses","5"] is in line 6 already'],
-    ['id,title', 'line 301: expected a value'],
+    ['id,title', 'line 301: this is no JSON record'],
+    ['[{\n  "id": "x",\n  "paid": 1\n}]', 'line 303, column 3: The field paid'],
     ['[{"id":"x"},', "the array has no ']'"],
     [`{"id":"${'x'.repeat(2000)}"}`, 'line 301: key has 2000 bytes'],
     [`{"id":"x","title":"${'x'.repeat(2 ** 20)}"}`, /line 301: value has \d+ bytes/],
