@@ -33,11 +33,9 @@ export class BadRecords {
       return work()
     } catch (error) {
       const why = reasonOf(error)
-      const offset = (isStoreError(error) ? error.details['offset'] : undefined) ?? fieldIn(record, why)
-      this.add(
-        typeof offset === 'number' ? placeIn(record, offset) : record,
-        why
-      )
+      const offset =
+        (isStoreError(error) ? error.details['offset'] : undefined) ?? fieldIn(record, why)
+      this.add(typeof offset === 'number' ? placeIn(record, offset) : record, why)
       return undefined
     }
   }
@@ -63,7 +61,9 @@ function fieldIn({ text }: RecordText, why: string): number | undefined {
   const [, misfit, unknown] = /^The field (.+?) does not fit|got one with "(.*)"\.$/.exec(why) ?? []
   const name = `"${misfit ?? unknown}":`
   const offset = text.indexOf(name)
-  return offset >= 0 && offset === text.lastIndexOf(name) && text.includes('\n') ? offset : undefined
+  return offset >= 0 && offset === text.lastIndexOf(name) && text.includes('\n')
+    ? offset
+    : undefined
 }
 
 /** A line without its closing brace runs into the next record, but is the one to mend. */

@@ -25,7 +25,9 @@ export function writesOf(
   }
   if (format === undefined) {
     const list = JSON.stringify(entryNameOf(key)?.[0] ?? '')
-    throw bad(`the type of the list ${list} is not known; check its name, and give a --model FILE that opens it`)
+    throw bad(
+      `the type of the list ${list} is not known; check its name, and give a --model FILE that opens it`
+    )
   }
   const { value, error } = format.read(siblings)
   if (error !== undefined)

@@ -148,7 +148,8 @@ function keyOf(
 function timeOf(given: unknown): number | undefined {
   if (given === undefined) return undefined
   // Without its zone, a time would mean another moment on each machine.
-  const isWhole = typeof given === 'string' && /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/.test(given)
+  const isWhole =
+    typeof given === 'string' && /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/.test(given)
   const timeMs = isWhole ? Date.parse(given) : Number.NaN
   if (Number.isFinite(timeMs)) return timeMs
   throw bad('the field expiresAt must be a time like "2030-01-31T12:00:00Z"')

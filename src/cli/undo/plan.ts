@@ -54,6 +54,8 @@ export interface Planning {
   readonly onlyDeleted: boolean
 }
 
+const keysPerRedraw = 100
+
 export async function planUndo(planning: Planning): Promise<Plan> {
   const { access, options, saved, terminal } = planning
   const team =
@@ -69,7 +71,8 @@ export async function planUndo(planning: Planning): Promise<Plan> {
   const logOfKey = (key: Uint8Array) => logs.get(decodeUtf8(logOf(key)))
   let compared = 0
   for await (const now of currentOf(planning, key => logOfKey(key) !== undefined)) {
-    terminal.redraw(`comparing: ${++compared} of about ${saved.records.size} entries`)
+    if (compared++ % keysPerRedraw === 0)
+      terminal.redraw(`comparing: ${compared} of about ${saved.records.size} entries`)
     const log = logs.size === 0 ? undefined : logOfKey(now.key)
     const exists = valuesOf(now.siblings).length > 0
     if (exists && log !== undefined) plan.documentsLeft++

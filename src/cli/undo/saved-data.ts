@@ -1,4 +1,5 @@
 /** Reads the selected keys out of backups: those of servers, and the archives of apps. */
+import { getHeapStatistics } from 'node:v8'
 import { aboutId } from '../../bindings/teams/stored.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -21,7 +22,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { newestRowOf, teamRowOf } from './team-rows.ts'
 
 /** An undo shows all its changes before it makes one, so it holds them in memory. */
-const memoryBytesMax = 1024 * 1024 * 1024
+const memoryBytesMax = Math.min(1024 * 1024 * 1024, getHeapStatistics().heap_size_limit / 2)
 const bytesPerKey = 4096
 const namesakesMax = 20
 

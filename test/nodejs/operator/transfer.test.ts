@@ -58,7 +58,9 @@ test('an export decrypts only with the model, and asks before it replaces a file
   expect((await run([...words, ...withModel])).code).toBe(64)
   expect((await run(['export', 'out', '--list', 'secret', '--yes'])).code).toBe(1)
   await secretsOf(peer).delete('door')
-  expect(await ok('export', 'none', '--list', 'secrets', ...withModel)).toMatchObject({ entries: 0 })
+  expect(await ok('export', 'none', '--list', 'secrets', ...withModel)).toMatchObject({
+    entries: 0
+  })
   await ok('import', 'out')
   await ok(...words, '--yes', ...withModel)
   expect(JSON.parse(await readFile(join(folder, 'out'), 'utf8'))).toEqual({
