@@ -25,8 +25,9 @@ export interface ReturningTeam {
   readonly name: string
   readonly members: readonly { readonly user: string; readonly role: string }[]
   /**
-   * A user's own row gives her nothing yet. The row with the team's name is last, because until then
-   * the team counts as deleted, and an undo that was cut off begins again.
+   * A page fetches a ticket when it sees its user's row, so the team's list must show her by then.
+   * The row with the team's name is last, because until then the team counts as deleted, and an undo
+   * that was cut off begins again.
    */
   readonly rounds: readonly (readonly KeyWrite[])[]
 }
@@ -84,8 +85,8 @@ export async function returningTeam(
     name,
     members: listed,
     rounds: [
-      writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
       writes(ofTeam, at => ({ user: members[at]?.user, role: members[at]?.role })),
+      writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
       writes(ofAll, () => ({ name, members: listed })),
       writes(about, () => ({ name, invitations: [] }))
     ]
