@@ -206,11 +206,16 @@ function brokenBound(
 export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow & AboutRow>[]): Roster {
   const newer = rows.filter(({ value }) => value.version > roster.version)
   if (newer.length === 0) return roster
+  const about = newer.find(({ id }) => id === aboutId)?.value
   if (roster.isDeleted) {
     const { isDeleted: _isDeleted, ...rest } = roster
-    const name = newer.find(({ id }) => id === aboutId)?.value.name
+    const name = about?.name
     return name === undefined ? roster : caughtUp({ ...rest, name, members: [] }, rows)
   }
+  const version = Math.max(...newer.map(({ value }) => value.version))
+  // Only a delete takes the name away. Its version is passed, so that all of it is settled again.
+  if (about !== undefined && about.name === undefined)
+    return { ...roster, version: version + 1, name: '', invitations: [], isDeleted: true }
   const ids = new Set(newer.map(({ id }) => id))
   const members = [
     ...roster.members.filter(([user]) => !ids.has(hashOf(user))),
@@ -219,6 +224,5 @@ export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow & AboutR
     )
   ]
   // Nothing tells which links were withdrawn, and for whom.
-  const version = Math.max(...newer.map(({ value }) => value.version))
   return { ...roster, version, members, invitations: [] }
 }

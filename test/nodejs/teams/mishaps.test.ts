@@ -5,7 +5,7 @@ import { newInvitation, proofOf } from '../../../src/bindings/teams/invitations.
 import { Memberships } from '../../../src/bindings/teams/memberships.ts'
 import type { Roster } from '../../../src/bindings/teams/roster.ts'
 import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import { rosterKey, userListOf } from '../../../src/bindings/teams/stored.ts'
+import { erasingOf, rosterKey, userListOf } from '../../../src/bindings/teams/stored.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { outcomeOf, rules, started, teamOf, without } from './app.ts'
 
@@ -81,6 +81,20 @@ test("a user can leave a team that a backup has in the user's own list alone", a
   }
   await app.teams.add(id, 'ben', 'viewer')
   expect(await app.teams.teamsOf('ben')).toMatchObject([{ id, role: 'viewer' }])
+})
+
+test('a team stays deleted if a backup has only its list of members from after the delete', async () => {
+  const { app, id } = await office()
+  app.teams.stop()
+  const keys = [rosterKey(id), [userListOf(app.peer, 'ben').list, id]] as const
+  const before = await Promise.all(keys.map(key => app.peer.get(key)))
+  await app.teams.delete(id)
+  await erasingOf(app.peer).delete(id, null, { force: true })
+  for (const [at, key] of keys.entries())
+    await app.peer.update(key, () => before[at]?.values[0], { expiresAt: Infinity })
+  expect(await outcomeOf(app.teams.add(id, 'cara', 'member'))).toBe('no team')
+  expect(await app.teams.teamsOf('ben')).toEqual([])
+  expect(await erasingOf(app.peer).keys()).toEqual([id])
 })
 
 test('calls that wait to settle a team share one turn', async () => {
