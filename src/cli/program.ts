@@ -42,6 +42,8 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['undo', async () => (await import('./commands/undo.ts')).undoCommand],
   ['export', async () => (await import('./commands/export.ts')).exportCommand],
   ['import', async () => (await import('./commands/import.ts')).importCommand],
+  ['erase', async () => (await import('./commands/erase.ts')).eraseCommand],
+  ['compact', async () => (await import('./commands/compact.ts')).compactCommand],
   ['repair', async () => (await import('./commands/repair.ts')).repairCommand],
   ['salvage', async () => (await import('./commands/salvage.ts')).salvageCommand],
   ['secret', async () => (await import('./commands/secret.ts')).secretCommand],

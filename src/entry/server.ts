@@ -9,12 +9,23 @@ import type { AnyServerOptions } from '../bindings/server/rules.ts'
 import { startServerOn } from '../bindings/server/start-server.ts'
 import type { AppServer, ServerOptions } from '../bindings/server/types.ts'
 import type { TeamRules } from '../bindings/teams/rules.ts'
+import type { ServeUsersOptions, UserServer } from '../bindings/users/types.ts'
+import { serveUsersOn } from '../bindings/users/user-server.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
+import type { Peer } from '../store/api/peer.ts'
 import { namesUnder } from '../store/operations/stored-names.ts'
 
 export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
 export type { TeamServer } from '../bindings/teams/types.ts'
+export type {
+  EraseOptions,
+  ErasingTools,
+  Erasure,
+  LeftTeam,
+  ServeUsersOptions,
+  UserServer
+} from '../bindings/users/types.ts'
 
 /**
  * Starts the whole back end of an app: the store in a folder, its key, sessions, teams, files,
@@ -32,4 +43,14 @@ export function startServer<Extra = void, const Rules extends TeamRules | undefi
 ): Promise<AppServer<Extra, Rules>> {
   const host = { authorityOf, issueTicket, namesUnder, openStore: openAppStore }
   return startServerOn(host, options as unknown as AnyServerOptions)
+}
+
+/**
+ * Erases users, for a back end that mounts its own handlers, and answers `dynamesh erase`.
+ * `startServer` does that by itself. Throws `ERR_OPTIONS`.
+ *
+ * @example const erasingUsers = serveUsers(peer, { sessions, files: handle, teams: teamServer })
+ */
+export function serveUsers(peer: Peer, options: ServeUsersOptions): UserServer {
+  return serveUsersOn(namesUnder, peer, options)
 }

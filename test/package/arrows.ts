@@ -146,6 +146,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'bindings/teams/ids.ts',
     'bindings/teams/rules.ts',
     'bindings/teams/stored.ts',
+    'bindings/users/orders.ts',
     'bindings/yjs/editions.ts'
   ]
 }

@@ -59,6 +59,7 @@ export const sidebar: Readonly<Record<string, readonly Page[]>> = {
     ['Networking', 'docs/operating/networking.md'],
     ['Membership', 'docs/operating/membership.md'],
     ['Mending, undoing and moving data', 'docs/operating/mending-data.md'],
+    ['Erasing a user', 'docs/operating/erasing-a-user.md'],
     ['Backups and recovery', 'docs/operating/recovery.md'],
     ['Monitoring', 'docs/operating/monitoring.md'],
     ['An app of 0.4.0', 'docs/operating/four-machines.md'],

@@ -18,7 +18,7 @@ export type FileReference = {
   readonly key?: string
 }
 
-const nameBytesMax = 80
+export const nameBytesMax = 80
 const PATH = /^[a-z\d_-]{1,240}\/[a-z\d_-]{1,240}\/[\da-f]{32}$/
 const SAFE_TYPE =
   /^(image\/(png|jpeg|gif|webp|avif|hei[cf])|(audio|video)\/(mp4|mpeg|ogg|webm|wav|aac|x-m4a|quicktime)|text\/plain)$/

@@ -12,6 +12,8 @@ import type { NamesUnder } from '../teams/erasing.ts'
 import { listOf } from '../teams/ids.ts'
 import type { TeamRules } from '../teams/rules.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
+import type { UserServer } from '../users/types.ts'
+import { serveUsersOn } from '../users/user-server.ts'
 import type { ServerOptions } from './types.ts'
 
 export type AnyServerOptions = ServerOptions<unknown, TeamRules | undefined>
@@ -25,6 +27,7 @@ export interface Rules {
   readonly sessions: SessionHandler<unknown>
   readonly files: FilesHandler<unknown>
   readonly teams: InnerTeamServer | undefined
+  readonly users: UserServer
   readonly actions: ActionServer | undefined
   readonly origins: readonly string[]
   readonly paths: { readonly sessions: string; readonly files: string }
@@ -35,7 +38,7 @@ export function startRules(
   { peer, key, uploads }: { readonly peer: Peer; readonly key: string; readonly uploads: string },
   options: AnyServerOptions
 ): Rules {
-  const { origins, onError } = options
+  const { origins, onError, onErase } = options
   const paths = {
     sessions: options.session?.path ?? sessionPath,
     files: options.files?.path ?? filesPath
@@ -72,14 +75,16 @@ export function startRules(
   const teams =
     options.teams &&
     serveTeamsOn(host.namesUnder, peer, options.teams, { renew: sessions.renew, files, onError })
+  const users = serveUsersOn(host.namesUnder, peer, { sessions, files, teams, onErase, onError })
   try {
     // The actions come last, so that none is running if an option above is refused.
     const own = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? own : { ...own, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    return { sessions, files, teams, actions, paths, origins: origins ?? [] }
+    return { sessions, files, teams, users, actions, paths, origins: origins ?? [] }
   } catch (error) {
     teams?.stop()
+    users.stop()
     throw error
   }
 }

@@ -67,6 +67,9 @@ export class RunningServer {
       get teams() {
         return rules().teams
       },
+      get users() {
+        return rules().users
+      },
       get actions() {
         return rules().actions
       },
@@ -90,9 +93,10 @@ export class RunningServer {
 
   /** If the new rules are refused, the old ones go on. */
   replaceRules(options: AnyServerOptions): void {
-    const { actions, teams } = this.#rules
+    const { actions, teams, users } = this.#rules
     this.#rules = startRules(this.#host, this.#store, options)
     teams?.stop()
+    users.stop()
     this.#earlierActions = Promise.allSettled([this.#earlierActions, actions?.stop()]).then(
       () => {}
     )
@@ -111,6 +115,7 @@ export class RunningServer {
     await pause(realSurroundings, actionsEndMs, ended.signal)
     this.#isStopped = true
     this.#rules.teams?.stop()
+    this.#rules.users.stop()
     try {
       await this.#store.close()
     } finally {

@@ -25,7 +25,7 @@ export interface Settings {
   readonly peer: Partial<PeerOptions>
 }
 
-const functions = ['login', 'actions', 'onError']
+const functions = ['login', 'actions', 'onErase', 'onError']
 /** Each group of options, with those that it may not have because this call sets them. */
 const groups = {
   files: ['login', 'origins', 'onError'],

@@ -11,6 +11,7 @@ import type { HttpLogin, Nobody } from '../http/options.ts'
 import type { SessionHandlerOptions } from '../session/handler.ts'
 import type { TeamRules } from '../teams/rules.ts'
 import type { TeamServer } from '../teams/types.ts'
+import type { ServeUsersOptions, UserServer } from '../users/types.ts'
 
 type Shared = 'login' | 'origins' | 'onError'
 type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants'] | undefined }
@@ -35,6 +36,12 @@ export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined
   readonly teams?: Rules | undefined
   /** Gives the actions that this server decides, by name. @default none */
   readonly actions?: ((peer: Peer, teams: TeamsOf<NoInfer<Rules>>) => ActionDefinitions) | undefined
+  /**
+   * Erases what only your app knows of a user, such as her account, for `users.erase` and
+   * `dynamesh erase`. It may run several times, and is repeated if it throws.
+   * @default none
+   */
+  readonly onErase?: ServeUsersOptions['onErase']
   /**
    * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
    * @default the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
@@ -91,6 +98,8 @@ export interface AppServer<Extra = void, Rules extends TeamRules | undefined = u
   readonly files: FilesHandler<Extra>
   /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `teams`. */
   readonly teams: TeamsOf<Rules>
+  /** Has `erase`, which deletes a user's data, and locks her out. */
+  readonly users: UserServer
   /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */
   readonly actions: ActionServer | undefined
   /**

@@ -49,6 +49,12 @@ export type SessionHandler<Extra = void> = HttpHandler<Extra> & {
   readonly renew: (user: string) => Promise<void>
 }
 
+/** What `serveUsers` needs beside the public calls. */
+export type InnerSessionHandler<Extra> = SessionHandler<Extra> & {
+  /** From now on, such a user counts as not logged in, whatever the app's `login` says. */
+  readonly keepOut: (isErased: (user: string) => Promise<boolean>) => void
+}
+
 /** What the handler needs of its platform. */
 export interface Signer {
   readonly issueTicket: (key: string, options: TicketOptions) => string
@@ -75,12 +81,15 @@ export function sessionHandlerOn<Extra>(
   const { peer, key } = options
   const [authority, devices] = [authorityOf(key), new TicketedDevices(peer, lifetimeMs)]
 
+  let isErased: ((user: string) => Promise<boolean>) | undefined
+
   async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
     const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
     if (!who) return undefined
     // A user that is no text is left to the checks of the caller.
-    const isOther = shown !== null && typeof who.user === 'string' && shown !== encoded(who.user)
-    return isOther ? undefined : who
+    if (typeof who.user !== 'string') return who
+    const isOther = shown !== null && shown !== encoded(who.user)
+    return isOther || (await isErased?.(who.user)) === true ? undefined : who
   }
 
   async function checkedLogin(request: Request, extra: Extra): Promise<HttpLogin> {
@@ -133,6 +142,7 @@ export function sessionHandlerOn<Extra>(
       const isGone = typeof who?.user === 'string' && isSigningOut(request, peer.cluster, who.user)
       return isGone ? undefined : who
     },
+    keepOut: (given: typeof isErased): void => void (isErased = given),
     renew: async (user: string): Promise<void> => {
       // This refuses what cannot be a user.
       senderOf(user, peer.peerId)

@@ -41,7 +41,7 @@ export class TicketedDevices {
    */
   async add(user: string, peerId: string): Promise<number> {
     const period = Math.floor(Date.now() / this.#lifetimeMs)
-    const [list, item] = [listOf(user), `${peerId}:${period}`]
+    const [list, item] = [devicesListOf(user), `${peerId}:${period}`]
     const items = await this.#itemsOf(list, {})
     if (items.includes(item)) return this.#lifetimeMs
     if (items.length >= itemsMax)
@@ -60,7 +60,7 @@ export class TicketedDevices {
   }
 
   async endTickets(user: string): Promise<void> {
-    const items = await this.#itemsOf(listOf(user), majorityOf(this.#peer).read)
+    const items = await this.#itemsOf(devicesListOf(user), majorityOf(this.#peer).read)
     const peerIds = new Set(items.map(item => item.slice(0, item.lastIndexOf(':'))))
     for (const [, unlisted] of this.#unlisted.entries())
       if (unlisted.user === user && unlisted.untilMs > Date.now()) peerIds.add(unlisted.peerId)
@@ -75,4 +75,4 @@ export class TicketedDevices {
   }
 }
 
-const listOf = (user: string): string => `@devices:${userInKey(user)}`
+export const devicesListOf = (user: string): string => `@devices:${userInKey(user)}`

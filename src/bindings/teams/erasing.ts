@@ -29,7 +29,7 @@ export interface EraserParts extends Pick<ServeTeamsOptions, 'files'> {
 }
 
 /** A member's ticket counts for a moment longer, and her last writes are then on their way. */
-const lastWritesMs = cutoffGraceMs + 1000
+export const lastWritesMs: number = cutoffGraceMs + 1000
 const backoff = { firstMs: 2000, longestMs: 300_000 }
 
 /** Runs until the signal aborts, and never rejects. */

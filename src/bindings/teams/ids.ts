@@ -80,6 +80,10 @@ export const isTeamId = (id: unknown): id is string =>
 /** The name of the list `collection(name).in(team)`. */
 export const listOf = (name: string, team: string): string => `${name}:${team.replace(':', '\\:')}`
 
+/** The team whose group a list or a group of files is in, if its collection is one of teams. */
+export const teamOfName = (name: string): string | undefined =>
+  /^[^:/]+:(\w[\w-]*(?:\\:[\da-z]{8})?)(?:[:/]|$)/.exec(name)?.[1]?.replace('\\', '')
+
 export function randomDigits(): string {
   return digitsOf(realSurroundings.randomBytes(8)).padStart(8, '0').slice(-8)
 }

@@ -211,7 +211,9 @@ export class Memberships {
     if (!isSameData({ ...about, version }, row))
       await this.#write(teamListOf(this.peer, team), aboutId, () => row, !isDeleted)
     const members = [...roles].map(([user, role]) => ({ user, role }))
-    await this.#write(allTeamsOf(this.peer), team, () => ({ version, name, members }), !isDeleted)
+    const founder = isDeleted ? undefined : roster.founder
+    const summary = { version, name, members, ...(founder !== undefined && { founder }) }
+    await this.#write(allTeamsOf(this.peer), team, () => summary, !isDeleted)
   }
 
   /** The grant for a generation covers all its teams, so it ends with a founder's role in any. */

@@ -10,7 +10,7 @@ import { utf8Bytes } from '../../support/text.ts'
 import { hashOf } from './ids.ts'
 import { teamLimits } from './limits.ts'
 import type { TeamRefusal } from './refusals.ts'
-import type { CheckedRules } from './rules.ts'
+import { accessesOfRole, rankOf, type CheckedRules } from './rules.ts'
 import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
 
 export interface Roster {
@@ -39,6 +39,8 @@ export type Change =
   | { readonly type: 'set-role'; readonly user: string; readonly role: string }
   | { readonly type: 'remove'; readonly user: string }
   | { readonly type: 'delete' }
+  /** Only a back end asks for it. Unlike `remove`, it is never refused. */
+  | { readonly type: 'erase'; readonly user: string }
 
 export interface TeamRequest {
   readonly id: string
@@ -142,7 +144,37 @@ function applied(
       return { ...roster, members: roster.members.filter(([user]) => user !== change.user) }
     case 'delete':
       return { ...roster, name: '', invitations: [], isDeleted: true }
+    case 'erase':
+      return without(rules, roster, change.user)
   }
+}
+
+function without(rules: CheckedRules, old: Roster, user: string): Roster {
+  const roster = old.founder === user ? { ...old, founder: undefined } : old
+  const heir = heirOf(rules, roster.members, user)
+  const members = roster.members
+    .filter(([member]) => member !== user)
+    .map(([member, role]) => [member, member === heir ? rules.founderRole : role] as const)
+  return members.length > 0
+    ? { ...roster, members }
+    : { ...roster, name: '', invitations: [], isDeleted: true }
+}
+
+/**
+ * Who follows `user`, if she is the last admin: the member whom the team has trusted with the most,
+ * and of those the one who has joined first.
+ */
+export function heirOf(
+  rules: CheckedRules,
+  members: Roster['members'],
+  user: string
+): string | undefined {
+  const admins = members.filter(([, role]) => rules.adminRoles.has(role))
+  if (admins.length !== 1 || admins[0]?.[0] !== user) return undefined
+  const trustOf = (role: string): number =>
+    [...accessesOfRole(rules, role).values()].reduce((sum, access) => sum + 1 + rankOf(access), 0)
+  const others = members.filter(([member]) => member !== user)
+  return others.toSorted(([, a], [, b]) => trustOf(b) - trustOf(a))[0]?.[0]
 }
 
 /**

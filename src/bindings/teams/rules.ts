@@ -168,7 +168,7 @@ export function losesAccess(rules: CheckedRules, before: string, after: string):
   )
 }
 
-const rankOf = (access: Access | undefined): number =>
+export const rankOf = (access: Access | undefined): number =>
   access === undefined ? -1 : accesses.indexOf(access)
 
 /** What the servers answer to `user`, who has this access. Throws `ERR_OPTIONS` for another verb. */

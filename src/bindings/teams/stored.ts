@@ -40,6 +40,11 @@ export interface TeamRow extends Versioned {
   readonly since?: number
 }
 
+/** A row of the list of all teams. By its `founder`, erasing finds each roster that has her name. */
+export interface SummaryRow extends Versioned, TeamSummary {
+  readonly founder?: string
+}
+
 export type Membership = Required<TeamRow> & { readonly id: string }
 
 export const teamListName = '@team'
@@ -68,7 +73,7 @@ export const teamListOf = (peer: Peer, team: string): CodecCollection<MemberRow 
 export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =>
   versioned<TeamRow>(peer, userListName).in(userGroup(user))
 
-export const allTeamsOf = (peer: Peer): CodecCollection<TeamSummary & Versioned> =>
+export const allTeamsOf = (peer: Peer): CodecCollection<SummaryRow> =>
   versioned(peer, allTeamsListName)
 
 /** The deleted teams whose lists and files are not erased yet. */

@@ -21,8 +21,9 @@ import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
 import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 
-/** What `startServer` needs beside the public calls. */
+/** What `startServer` and `serveUsers` need beside the public calls. */
 export interface InnerTeamServer extends TeamServer {
+  readonly memberships: Memberships
   /** `isWanted` leaves out teams that a request is not about, and so saves their reads. */
   grantsOf(
     this: void,
@@ -61,6 +62,7 @@ export function serveTeamsOn(
 
   return {
     actions: teamActions(memberships),
+    memberships,
     all: allTeamsOf(peer),
     grantsOf: (user, own = [], isWanted = () => true) =>
       grantsOf(memberships, user, own, isWanted).catch(unavailable),

@@ -54,6 +54,7 @@ export class SmallStore {
     lists: () => assert.fail('lists needs a real peer'),
     range: () => assert.fail('range needs a real peer'),
     changes: () => assert.fail('changes needs a real peer'),
+    compact: () => assert.fail('compact needs a real peer'),
     repair: () => assert.fail('repair needs a real peer'),
     get: async (key, options) => this.#get(key, options ?? {}),
     put: async (key, before, value, options) => {

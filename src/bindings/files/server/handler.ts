@@ -85,6 +85,11 @@ export interface FilesHandler<Extra = void> {
   copy(file: FileReference, group: string): Promise<FileReference>
 }
 
+/** What `serveUsers` needs beside the public calls. */
+export interface InnerFilesHandler extends FilesHandler {
+  filesOf(user: string): Promise<readonly string[]>
+}
+
 /** The file that a request is about. */
 interface Target {
   readonly path: string
@@ -264,6 +269,7 @@ export function filesHandler<Extra = void>(
     deleteGroup: (group: unknown, given?: unknown) =>
       // `groups.map(handle.deleteGroup)` passes an index.
       files.deleteGroup(group, typeof given === 'number' ? undefined : given),
+    filesOf: (user: string) => files.pathsOf(user),
     list: (group: unknown, given?: unknown) => files.list(group, given),
     copy: (file: unknown, group: unknown) => files.copy(file, group)
   })

@@ -9,6 +9,7 @@ import {
   isPath,
   missingError,
   segmentOf,
+  segmentOfUser,
   userOf,
   type FileReference
 } from '../reference.ts'
@@ -173,6 +174,14 @@ export class StoredFiles {
       files.push(file)
     }
     return { files, next: undefined }
+  }
+
+  /** The files of a user, with those that are half uploaded. */
+  async pathsOf(user: string): Promise<readonly string[]> {
+    const [segment, paths] = [segmentOfUser(user), new Set<string>()]
+    for await (const { path } of this.storage.extended?.unfinished(segment) ?? []) paths.add(path)
+    for (const path of (await this.storage.sizes(segment)).keys()) paths.add(path)
+    return [...paths]
   }
 
   async deleteGroup(group: unknown, options: unknown): Promise<DeletedFiles> {

@@ -95,6 +95,9 @@ export async function controlClient(
       for await (const line of callLines(socket, 'repair', { ...range }, signal))
         yield JSON.parse(line) as RepairProgress
     },
+    compact: async signal => {
+      for await (const _ of pagesIn(callLines(socket, 'compact', {}, signal)));
+    },
     export: () => download(socket, 'export', over),
     import: async (backup, stale) =>
       parse(await upload(socket, `import/${stale ?? ''}`, backup, over)) as unknown as ImportResult,

@@ -13,7 +13,9 @@ import {
 import { storedNames, type NameKind } from '../../../store/operations/stored-names.ts'
 import { topKeys, type TopKeys, type TopOptions } from '../../../store/operations/top-keys.ts'
 import type { Peer } from '../../../store/api/peer.ts'
+import { runOf } from '../../../store/service/direct-link.ts'
 import { keyText, printableJson } from '../../../support/escape.ts'
+import { compact } from './compacting.ts'
 
 export interface TopReport extends Omit<
   TopKeys,
@@ -48,12 +50,14 @@ export interface ListNames {
 export interface RingTools {
   /** With the kind `keys`, it gives the plain keys. */
   lists(after: string | undefined, signal: AbortSignal, kind?: NameKind): Promise<ListNames>
+  compact(signal: AbortSignal): Promise<void>
   top(options: TopOptions, signal: AbortSignal): Promise<TopReport>
   repair(range: PartitionRange, signal: AbortSignal): AsyncIterable<RepairProgress>
 }
 
 export function ringTools(peer: Peer): RingTools {
   return {
+    compact: signal => compact(runOf(peer).storage, signal),
     lists: async (after, signal, kind = 'lists') => {
       const start = after === undefined ? undefined : fromHex(after)
       const { names, next, isWhole } = await storedNames(peer, kind, start, signal)

@@ -126,6 +126,7 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
       )
     ),
   repair: streamRepair,
+  compact: streamCompaction,
   export: streamBackup,
   members: async ({ peer, response }) => sendJson(response, peer.members()),
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),
@@ -325,6 +326,16 @@ async function streamPages(
   } catch (error) {
     response.end(`${errorJson(toStoreError(error))}\n`)
   }
+}
+
+/** The answer begins at once, because the command would take minutes of silence for a hanging peer. */
+function streamCompaction(call: Call): Promise<void> {
+  async function* end(): AsyncIterable<ListPage<object>> {
+    await call.peer.compact(call.signal)
+    yield { items: [] }
+  }
+  call.response.flushHeaders()
+  return streamPages(call, end())
 }
 
 async function streamRepair({ peer, head, signal, response }: Call): Promise<void> {

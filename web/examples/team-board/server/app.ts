@@ -4,6 +4,7 @@
 import type { Peer } from 'dynamesh'
 import { filesHandler, folderStorage } from 'dynamesh/files/server'
 import { nodejsListener } from 'dynamesh/http'
+import { serveUsers } from 'dynamesh/server'
 import { sessionHandler } from 'dynamesh/session/server'
 import { serveTeams } from 'dynamesh/teams/server'
 import express, { type Request } from 'express'
@@ -36,6 +37,8 @@ export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOption
     fileBytesMax
   })
   const teams: Boards = serveTeams(peer, rules, { renew: sessions.renew, files })
+  // It answers `dynamesh erase`.
+  serveUsers(peer, { sessions, files, teams })
 
   // Another site cannot send a PUT or a DELETE without a permission that this server never gives.
   const app = express()

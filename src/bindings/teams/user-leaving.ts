@@ -1,0 +1,104 @@
+/** Takes a user who is being erased out of all teams. Each step may be repeated. */
+import type { Entry } from '../../store/api/collections.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { eraseGroup, type EraserParts } from './erasing.ts'
+import { generationPrefix, listOf, randomDigits, teamOfName } from './ids.ts'
+import type { Memberships } from './memberships.ts'
+import { heirOf } from './roster.ts'
+import { allTeamsOf, generationIn, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
+
+type Parts = Omit<EraserParts, 'onError'>
+
+interface Loss {
+  readonly id: string
+  readonly name: string
+  readonly isDeleted: boolean
+  readonly newAdmin?: string
+}
+
+/** What `leaveAllTeams` would do now. */
+export async function teamsLosing(memberships: Memberships, user: string): Promise<Loss[]> {
+  return (await teamsNaming(memberships, user)).flatMap(({ id, value: { name, members } }) => {
+    if (!members.some(member => member.user === user)) return []
+    const pairs = members.map(member => [member.user, member.role] as const)
+    const newAdmin = heirOf(memberships.rules, pairs, user)
+    return { id, name, isDeleted: members.length === 1, ...(newAdmin && { newAdmin }) }
+  })
+}
+
+export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {
+  const { memberships, signal } = parts
+  const { peer, rules } = memberships
+  const rows = await memberships.rowsOfUser(user)
+  // After a crash, only one of the two lists may show a team.
+  const listed = [...membershipsIn(rows), ...(await teamsNaming(memberships, user))]
+  const deserted = await foundedWithData(parts, user, generationIn(rows))
+  for (const team of new Set(listed.map(({ id }) => id))) {
+    const outcome = await memberships.agree(
+      team,
+      { type: 'erase', user },
+      undefined,
+      randomDigits()
+    )
+    if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
+    deserted.add(team)
+  }
+  // A deleted team would be erased some seconds later anyway, but the caller is told that it is gone.
+  for (const team of deserted) {
+    if (await hasOtherMembers(memberships, team, user)) continue
+    for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
+    await memberships.forget(team)
+  }
+  await peer.deleteList(userListOf(peer, user).list, { w: majorityOf(peer).write.w, signal })
+}
+
+/** A restore may have brought back only one of these two. */
+export async function hasOtherMembers(
+  memberships: Memberships,
+  team: string,
+  user: string
+): Promise<boolean> {
+  const rows = await memberships.rowsOfTeam(team)
+  const { value } = await allTeamsOf(memberships.peer).get(team, memberships.strict)
+  const members = [...rows.map(row => row.value), ...(value?.members ?? [])]
+  return members.some(member => member.user !== undefined && member.user !== user)
+}
+
+/** A roster also names its founder, who may have left long ago. */
+async function teamsNaming(
+  { peer, strict }: Memberships,
+  user: string
+): Promise<Entry<SummaryRow>[]> {
+  const found: Entry<SummaryRow>[] = []
+  let from: Uint8Array | undefined
+  do {
+    const { entries, next } = await allTeamsOf(peer).entries({ ...strict, from, limit: 200 })
+    found.push(
+      ...entries.filter(
+        ({ value }) => value.founder === user || value.members.some(each => each.user === user)
+      )
+    )
+    from = next
+  } while (from !== undefined)
+  return found
+}
+
+/** A page fills a new team before a server knows it, so a team may have data and no roster. */
+async function foundedWithData(
+  parts: Parts,
+  user: string,
+  generation: number
+): Promise<Set<string>> {
+  const { memberships, namesUnder, signal } = parts
+  const teams = new Set<string>()
+  for (const collection of memberships.rules.teamCollections)
+    for (const each of new Set([0, generation])) {
+      const prefix = utf8(listOf(collection, generationPrefix(user, each)).slice(0, -1))
+      for await (const list of namesUnder(memberships.peer, 'lists', prefix, signal)) {
+        const team = teamOfName(textOf(list) ?? '')
+        if (team !== undefined) teams.add(team)
+      }
+    }
+  return teams
+}

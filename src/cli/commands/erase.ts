@@ -1,0 +1,141 @@
+/** `dynamesh erase`: has a back end erase a user, because only the app knows its rules and files. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { randomDigits } from '../../bindings/teams/ids.ts'
+import {
+  answersList,
+  bestOf,
+  ordersList,
+  type Answer,
+  type Order
+} from '../../bindings/users/orders.ts'
+import { StoreError, type ErrorCode } from '../../core/errors.ts'
+import { itemKey } from '../../core/ring/two-part-key.ts'
+import { counted } from '../../core/text/counted.ts'
+import type { Erasure, LeftTeam } from '../../entry/server.ts'
+import { printableJson } from '../../support/escape.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { mustBeUser } from '../../support/user-name.ts'
+import type { Access } from '../access/access.ts'
+import { withAccess } from '../access/open-access.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Command } from '../invocation/command.ts'
+import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { exitCode } from '../outcome/exit-code.ts'
+import { confirm, confirmFlags } from '../terminal/confirm.ts'
+
+/** How long a back end may take to begin, and how often its answer is looked for. */
+const waitMs = { begin: 20_000, look: 200 }
+
+export const eraseCommand: Command = {
+  name: 'erase',
+  summary: 'Lock a user out, and erase her data.',
+  description: [
+    'It erases the private collections, files, actions, memberships and tickets of USER, whose name can then no longer log in. It first shows what would go and what stays, and asks. This cannot be undone.',
+    'A team whose only member she is, is deleted. Where she is the last admin, another member becomes one.',
+    'The app must run, because it does the work: `startServer` or `serveUsers`. It completes the erasure also after Ctrl-C or a crash, and the command is safe to repeat. The bytes leave a disk with `dynamesh compact`.'
+  ],
+  arguments: [{ name: 'USER', required: true }],
+  flags: {
+    entries: {
+      kind: 'switch',
+      help: 'Also erase her own entries and files in teams and public collections.'
+    },
+    'dry-run': { kind: 'switch', help: 'Only show what would happen.' },
+    readmit: { kind: 'switch', help: 'Erase nothing, and let an erased name log in again.' },
+    ...confirmFlags,
+    ...accessFlags,
+    ...commonFlags
+  },
+  examples: [
+    ['dynamesh erase ben --data data', 'show what goes, and ask'],
+    ['dynamesh erase ben --entries --yes --json', 'with his entries in teams, for a script']
+  ],
+  run: async (invocation, terminal) => {
+    const [user, entries] = [invocation.argument('USER') ?? '', invocation.switch('entries')]
+    const [isDry, isJson] = [invocation.switch('dry-run'), invocation.switch('json')]
+    mustBeUser(user)
+    if (invocation.switch('readmit') && (entries || isDry))
+      throw usageError('--readmit takes neither --entries nor --dry-run.')
+    const name = printableJson(user)
+    const [result, text] = await withAccess(invocation, terminal, async access => {
+      const ask = (type: Order['type']): Promise<Erasure | undefined> =>
+        answerTo(access, { type, user, entries, isAwaited: true }, terminal.interrupted)
+      if (invocation.switch('readmit')) {
+        await ask('readmit')
+        return [{ user, done: 'readmit' }, `${name} may log in.`] as const
+      }
+      // With --yes too: it shows that a back end runs, before an order is left for one.
+      const plan = (await ask('preview')) as Erasure
+      if (isDry) return [{ ...plan, done: 'nothing' }, erasureText(plan, 'would go')] as const
+      if (!invocation.switch('yes') && !isJson) terminal.note(erasureText(plan, 'would go'))
+      await confirm(invocation, terminal, `Erase ${name} for good?`)
+      const erasure = (await ask('erase')) as Erasure
+      return [{ ...erasure, done: 'erase' }, erasureText(erasure, 'is erased')] as const
+    })
+    await terminal.print(isJson ? printableJson(result, 2) : text)
+    return exitCode.ok
+  }
+}
+
+async function answerTo(
+  access: Access,
+  order: Order,
+  signal: AbortSignal
+): Promise<Erasure | undefined> {
+  const id = utf8(randomDigits() + randomDigits())
+  const [orderKey, answerKey] = [itemKey(utf8(ordersList), id), itemKey(utf8(answersList), id)]
+  const w = Math.floor((await access.ring()).replicas / 2) + 1
+  const isErasure = order.type === 'erase'
+  const goesOn = isErasure ? ' A back end goes on with the erasure.' : ' Nothing was changed.'
+  await access.put(orderKey, undefined, utf8(JSON.stringify(order)), { w, sloppy: false })
+  const untilMs = performance.now() + waitMs.begin
+  try {
+    for (let hasBegun = false; ; await pause(waitMs.look)) {
+      if (signal.aborted) throw new StoreError('ERR_ABORTED', `Interrupted.${goesOn}`)
+      const { values } = await access.get(answerKey, {})
+      const answer = bestOf(values.map(bytes => JSON.parse(textOf(bytes) ?? '{}') as Answer))
+      if (answer?.done) return answer.done.erasure
+      if (answer?.error)
+        throw new StoreError(answer.error.code as ErrorCode, answer.error.message + goesOn)
+      hasBegun ||= answer !== undefined
+      if (!hasBegun && performance.now() > untilMs)
+        throw new StoreError(
+          'ERR_NETWORK',
+          `No back end answers. Start the app, with startServer or serveUsers.${goesOn}`
+        )
+    }
+  } finally {
+    // An answer expires by itself, and an order that is left is carried out.
+    for (const key of isErasure ? [answerKey] : [orderKey, answerKey])
+      await access.delete(key, undefined, { force: true }).catch(() => undefined)
+  }
+}
+
+function erasureText(erasure: Erasure, fate: 'would go' | 'is erased'): string {
+  const { user, privateEntries, ownEntries, files, keptFiles, stuckActions, teams } = erasure
+  const entries = (count: number): string => `${count} ${count === 1 ? 'entry' : 'entries'}`
+  const going = [
+    `${entries(privateEntries)} in private collections`,
+    ...(ownEntries > 0 ? [`${entries(ownEntries)} in teams and public collections`] : []),
+    counted(files, 'file'),
+    'all actions and tickets',
+    ...(stuckActions > 0 ? [`${counted(stuckActions, 'stuck action')}, maybe partly done`] : []),
+    ...teams.map(teamText)
+  ]
+  const kept =
+    keptFiles > 0 ? [`${counted(keptFiles, 'file')} in teams and public collections.`] : []
+  const listed = (lines: readonly string[]): string[] => lines.map(line => `  - ${line}`)
+  return [
+    `Of ${printableJson(user)}, this ${fate}:`,
+    ...listed(going),
+    'This stays:',
+    ...listed([...kept, ...erasure.stays])
+  ].join('\n')
+}
+
+function teamText({ id, name, isDeleted, newAdmin }: LeftTeam): string {
+  const team = `${printableJson(name)} (${id})`
+  if (isDeleted) return `the whole team ${team}, which has no other member`
+  const heir = newAdmin === undefined ? '' : `, whose new admin is ${printableJson(newAdmin)}`
+  return `the membership of ${team}${heir}`
+}
