@@ -8,7 +8,7 @@ import { runOf } from '../service/direct-link.ts'
 
 /** Until this peer stops, it refuses each device with such a ticket, which then fetches a new one. */
 export async function endEarlierTickets(peer: Peer): Promise<void> {
-  const atMs = await restoredAtMs(peer, { r: 1 })
+  const atMs = await restoredAtMs(peer)
   const { driver, ringPeer } = runOf(peer)
   if (atMs > 0) driver.step(() => ringPeer.cutoffs.endAllUntil(atMs))
 }

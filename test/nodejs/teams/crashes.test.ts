@@ -21,7 +21,7 @@ import { grantOf } from '../../../src/support/grant-input.ts'
 import { keyBytes } from '../../../src/support/key-input.ts'
 import { nextEvent, temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
-import { listening } from '../server/app.ts'
+import { backEnd as appBackEnd, listening } from '../server/app.ts'
 import { notesOf, outcomeOf, rules, teamOf } from './app.ts'
 import { deviceAt, serverOn } from './devices.ts'
 
@@ -195,6 +195,10 @@ test('a restored app ends the tickets from after its backup, and takes no genera
   restored.attach(server)
   expect(generationIn(await restored.teams.grantsOf('ada'))).toBeGreaterThan(generation)
   expect(await refused).toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+})
+
+test('a start looks for the mark of a restore without a warning', async () => {
+  expect((await appBackEnd({ startAnew: true })).warnings).toEqual([])
 })
 
 test('a removed member who keeps his ticket is locked out', async () => {

@@ -75,7 +75,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     if (restored !== undefined) await takeIn(peer, restored, settings)
     // Only a server that is alone is restored to an earlier state, and it always answers itself.
     const ending = endEarlierTickets(peer).catch(() => undefined)
-    if (settings.join.length === 0) await ending
+    if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
     await opened.writeLabel()
     const control = await controlServer(Object.assign(peer, ringTools(peer)), folder)
     const monitor = new Monitor(peer)
