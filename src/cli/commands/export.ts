@@ -22,6 +22,7 @@ import {
 } from '../entries/selection.ts'
 import type { Selection } from '../entries/selection.ts'
 import { usageError } from '../invocation/arguments.ts'
+import { mustNameTeamRightly } from '../entries/team-names.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { modelFlags, modelOf } from '../model/load-model.ts'
@@ -66,6 +67,7 @@ export const exportCommand: Command = {
     if (found?.isFile() === false) throw usageError(`${name} is no file. For a pipe, write -.`)
     if (found !== undefined) await confirm(invocation, terminal, `Replace ${name}?`)
     const counts = await withAccess(invocation, terminal, async access => {
+      await mustNameTeamRightly(access, invocation)
       const formats = new KeyFormats(model, (await access.status()).cluster)
       const items = itemsOf(access, selection, bulkOptions(invocation, terminal), terminal)
       // Lines that scroll by show the progress themselves.

@@ -12,6 +12,7 @@ import { withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../entries/current-items.ts'
 import { KeyFormats } from '../entries/key-formats.ts'
 import { selectionFlags, selectionOf } from '../entries/selection.ts'
+import { mustNameTeamRightly } from '../entries/team-names.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { modelFlags, modelOf } from '../model/load-model.ts'
@@ -51,6 +52,7 @@ export const importCommand: Command = {
     const model = await modelOf(invocation, terminal)
     const selection = selectionOf(invocation, model)
     await withAccess(invocation, terminal, async access => {
+      await mustNameTeamRightly(access, invocation)
       const formats = new KeyFormats(model, (await access.status()).cluster)
       const rules = {
         list: selection?.list,

@@ -1,11 +1,12 @@
 /** `dynamesh list`: the items of a list with their values, from whichever peers own it. */
 import { withAccess } from '../access/open-access.ts'
+import { adviceFor } from '../entries/team-names.ts'
 import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags, listHelp, readFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { itemJson, itemLines } from '../report/item-lines.ts'
 import { getOptions, listArgument, typedKey } from '../requests/request-options.ts'
-import { printableJson } from '../../support/escape.ts'
+import { decodeUtf8, printableJson } from '../../support/escape.ts'
 
 export const listCommand: Command = {
   name: 'list',
@@ -57,6 +58,10 @@ export const listCommand: Command = {
         isKept ||= page.from === 'kept'
         isWhole &&= page.isWhole
       }
+      // A client may not read teams, and the empty list is its answer all the same.
+      const advising = isEmpty && !isKept ? adviceFor(access, decodeUtf8(list) ?? '') : undefined
+      const advice = await advising?.catch(() => undefined)
+      if (advice !== undefined) terminal.note(advice)
     })
     if (isKept)
       terminal.note(

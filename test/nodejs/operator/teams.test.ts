@@ -80,6 +80,12 @@ test('a deleted team comes back to its page with members and photos, and lives o
   await until(async () => (await mesh.teams.roleOf(id, 'ben')) === 'admin')
   await mesh.teams.add(id, 'ada', 'member')
   await ok('backup', 'night')
+  await ok('export', 'all', '--team', id)
+  // Each of these names a list that no page reads.
+  const importing = async (...flags: string[]) => (await run(['import', 'all', ...flags])).stderr
+  expect(await importing('--team', 'Flat', '--collection', 'expenses')).toContain('not its name')
+  expect(await importing('--list', `expenses:${id}`)).toContain(`'${expenses.list}'`)
+  expect((await run(['list', `expenses:${id}`])).stderr).toContain(`'${expenses.list}'`)
   await mesh.teams.delete(id)
   await without(page, id)
 

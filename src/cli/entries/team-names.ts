@@ -1,0 +1,37 @@
+/** Catches the two ways to mistype a team, each of which names a list that no page reads. */
+import { isTeamId, listOf } from '../../bindings/teams/ids.ts'
+import { aboutId, teamListName } from '../../bindings/teams/stored.ts'
+import { StoreError } from '../../core/errors.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import type { Access } from '../access/access.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Invocation } from '../invocation/command.ts'
+import { newestRowOf } from '../undo/team-rows.ts'
+
+async function exists(access: Access, team: string): Promise<boolean> {
+  if (!isTeamId(team)) return false
+  const { siblings } = await access.get(keyBytes([listOf(teamListName, team), aboutId]), {})
+  return newestRowOf(siblings)?.name !== undefined
+}
+
+/** What to say if `list` has the id of a team whose colon is not escaped. */
+export async function adviceFor(access: Access, list: string): Promise<string | undefined> {
+  const [, name = '', team = '', rest = ''] = /^([^:]+):(\w+:\w+)(.*)$/s.exec(list) ?? []
+  return (await exists(access, team))
+    ? `In the name of a list, the colon of a team's id has a backslash: '${listOf(name, team)}${rest}'.`
+    : undefined
+}
+
+/** Throws unless `--team` and `--list` name what pages read. */
+export async function mustNameTeamRightly(access: Access, invocation: Invocation): Promise<void> {
+  const [team, advice] = [
+    invocation.text('team'),
+    await adviceFor(access, invocation.text('list') ?? '')
+  ]
+  if (advice !== undefined) throw usageError(advice)
+  if (team === undefined || (await exists(access, team))) return
+  throw new StoreError(
+    'ERR_NOT_FOUND',
+    `No team has the id ${team}. Give its id, and not its name: dynamesh browse shows both.`
+  )
+}
