@@ -215,15 +215,16 @@ export class TicketHolder {
     if (right === 'write' && this.#grantsOnlyOwn(key))
       throw new StoreError(
         'ERR_FORBIDDEN',
-        `This user may write only own entries there, and ${namedKey(key)} is not one. Make the ` +
-          'id of a new entry with ownId(user).'
+        `This user may write only own entries there, and ${namedKey(key)} is not one. A new ` +
+          'entry needs an id from ownId(user), and those of others need a role that writes all.'
       )
     const what =
       right === 'list' ? `read ${namedList(listOfPrefix(key))}` : `${right} ${namedKey(key)}`
     throw new StoreError(
       'ERR_FORBIDDEN',
       `The ticket of this peer has no grant to ${what}. ` +
-        'If the grants have changed, call renewTicket().'
+        'If the grants have changed, call renewTicket(). ' +
+        "With teams, check that the rules name this collection for the user's role."
     )
   }
 

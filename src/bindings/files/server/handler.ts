@@ -202,6 +202,8 @@ export function filesHandler<Extra = void>(
     if (isOwn && !(await storage.has(path)))
       return Response.json({ isStored: false, isDeleted: true })
     if (!mayAdd) mustGrantKey(caller, key, 'write')
+    if (!isGranted)
+      throw new StoreError('ERR_FORBIDDEN', 'This user may delete only own files in that group.')
     const who = mayDelete === 'nobody' ? 'the server' : 'the user who added a file'
     throw new StoreError('ERR_FORBIDDEN', `Only ${who} may delete it. See mayDelete.`)
   }
