@@ -9,8 +9,8 @@ import { runCommand } from '../../setup/test-terminal.ts'
 import { backEnd } from '../server/app.ts'
 
 const page = readText('docs/operating/mending-data.md')
-const blocksOf = (language: string): readonly string[] =>
-  [...page.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms'))].map(
+const blocksOf = (heading: string): readonly string[] =>
+  [...page.matchAll(new RegExp(`^\`\`\`${heading}\n(.*?)^\`\`\`$`, 'gms'))].map(
     ([, body = '']) => body
   )
 /** The order of standard output and standard error is not kept. */
@@ -24,7 +24,7 @@ const linesOf = (output: string): readonly string[] =>
 test('the commands of the page do what it says', async () => {
   const folder = await temporaryFolder()
   const { mesh } = await backEnd({ data: join(folder, 'data') })
-  const [[model = ''], [rows = '']] = [blocksOf('ts'), blocksOf('json')]
+  const [[model = ''], [rows = '']] = [blocksOf('ts model.ts'), blocksOf('json rows.json')]
   const files = { 'model.ts': model, 'rows.json': rows, 'bad.json': rows.replace('35', '"35"') }
   for (const [name, body] of Object.entries({ ...files, 'package.json': '{"type":"module"}' }))
     await writeFile(join(folder, name), body)
