@@ -270,6 +270,11 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'cannot bring a deleted team back',
       'nodejs/teams/life.test.ts',
       'a deleted team is erased whole'
+    ],
+    [
+      'cannot bring anything back from an offline device once erased',
+      'nodejs/operator/erase.test.ts',
+      'erases a user down to the bytes'
     ]
   ],
   'A server, or another replica': [

@@ -13,6 +13,7 @@ import {
   defineTeams,
   ownId,
   type Team,
+  type TeamCollectionOf,
   type TeamRules
 } from '../../../src/entry/teams.ts'
 import { rightsLost } from '../../../src/store/access/ticket-choice.ts'
@@ -55,9 +56,7 @@ describe('the rules', () => {
 
   test('give the compiler the names of roles and collections', () => {
     expectTypeOf<Team<Rules>['role']>().toEqualTypeOf<'admin' | 'editor' | 'member' | 'viewer'>()
-    // @ts-expect-error -- No role has this collection.
-    const asks = (team: Team<Rules>) => team.can('add', 'drafts')
-    expect(asks).toBeTypeOf('function')
+    expectTypeOf<TeamCollectionOf<Rules>>().toEqualTypeOf<'notes' | 'books'>()
   })
 })
 
