@@ -1,11 +1,31 @@
 /** The stored forms of erasing, which back ends and `dynamesh erase` share. All are JSON. */
+import { textOf } from '../../support/text.ts'
 import { hashOf } from '../teams/ids.ts'
 import type { Erasure } from './types.ts'
 
 export const ordersList = '@users-orders'
 export const answersList = '@users-answers'
 /** While this key has a value, the user is locked out. It has no name in it, because it stays. */
-export const erasedKey = (user: string): string => `@users:erased:${hashOf(user)}`
+export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
+export const erasedKeyOfHash = (hash: string): string => `@users:erased:${hash}`
+
+/** The value of that key. It tells `dynamesh undo` and `import` what must stay away. */
+export interface Lock {
+  /** True if her own entries and her files in teams are erased too. */
+  readonly entries: boolean
+  /** The names of the private collections. */
+  readonly private: readonly string[]
+}
+
+/** What all these erasures have taken together. */
+export function lockIn(values: readonly Uint8Array[]): Lock | undefined {
+  if (values.length === 0) return undefined
+  const locks = values.map(bytes => JSON.parse(textOf(bytes) || '{}') as Partial<Lock>)
+  return {
+    entries: locks.some(({ entries }) => entries),
+    private: [...new Set(locks.flatMap(lock => lock.private ?? []))]
+  }
+}
 
 export interface Order {
   /** `'sweep'` follows an erasure, for what was on its way then. */

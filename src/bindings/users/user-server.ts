@@ -4,7 +4,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
-import { utf8Bytes } from '../../support/text.ts'
+import { utf8, utf8Bytes } from '../../support/text.ts'
 import { mustBeUser } from '../../support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { nameBytesMax } from '../files/reference.ts'
@@ -14,7 +14,7 @@ import { eraseGroup, lastWritesMs, type NamesUnder } from '../teams/erasing.ts'
 import { hashOf } from '../teams/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { OrderDesk } from './order-desk.ts'
-import { erasedKey, type Order } from './orders.ts'
+import { erasedKey, lockIn, type Lock, type Order } from './orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from './types.ts'
 import { UserData } from './user-data.ts'
 
@@ -52,7 +52,10 @@ export function serveUsersOn(
     const { read, write } = majorityOf(peer)
     const data = new UserData(parts, user, entries)
     await data.mustBeReachable()
-    await peer.update(erasedKey(user), () => '', { ...read, ...write, signal })
+    const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
+    const added = (old: readonly Uint8Array[]): string =>
+      JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
+    await peer.update(erasedKey(user), added, { ...read, ...write, signal })
     await sessions.renew(user)
     await pause(realSurroundings, lastWritesMs, signal)
     const erasure = await data.survey()

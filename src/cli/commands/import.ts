@@ -10,6 +10,7 @@ import { plain } from '../../store/collections/formats.ts'
 import { printableJson } from '../../support/escape.ts'
 import { withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../entries/current-items.ts'
+import { ErasedUsers } from '../entries/erased-users.ts'
 import { KeyFormats } from '../entries/key-formats.ts'
 import { selectionFlags, selectionOf } from '../entries/selection.ts'
 import { mustNameTeamRightly } from '../entries/team-names.ts'
@@ -60,7 +61,8 @@ export const importCommand: Command = {
         typeOf: (list: string) => plain(formats.optionsOf(list)?.of)
       }
       const options = bulkOptions(invocation, terminal)
-      const importing = { access, options, terminal, formats, rules, selection }
+      const erased = new ErasedUsers(access, options)
+      const importing = { access, options, terminal, formats, rules, selection, erased }
       await withFile(name, terminal, file =>
         run(invocation, { ...importing, file, name: name === '-' ? 'Standard input' : name })
       )
@@ -73,10 +75,11 @@ async function run(invocation: Invocation, importing: Importing): Promise<void> 
   const { terminal, selection, name } = importing
   const [isDry, isJson] = [invocation.switch('dry-run'), invocation.switch('json')]
   let pass = await checkFile(importing)
-  const { added, changed, unchanged, leftOut } = pass.counts
-  if (selection !== undefined && leftOut > 0 && added + changed + unchanged === 0)
+  const { added, changed, unchanged, leftOut, ofErasedUsers } = pass.counts
+  if (selection !== undefined && leftOut > 0 && added + changed + unchanged + ofErasedUsers === 0)
     throw new StoreError('ERR_NOT_FOUND', `${name} has no record of ${selection.text}.`)
-  if (added + changed + unchanged + leftOut === 0) terminal.note(`warning: ${name} has no records`)
+  if (added + changed + unchanged + leftOut + ofErasedUsers === 0)
+    terminal.note(`warning: ${name} has no records`)
   const isShown = isDry
     ? !isJson
     : !invocation.switch('yes') && (!isJson || terminal.stdinIsTerminal)
@@ -88,10 +91,14 @@ async function run(invocation: Invocation, importing: Importing): Promise<void> 
   const done = isDry
     ? `${counts.added} to add, ${counts.changed} to change`
     : `${counts.added} added, ${counts.changed} changed`
+  const notes = [
+    leftOut > 0 ? `, ${leftOut} left out` : '',
+    ofErasedUsers > 0 ? `, ${ofErasedUsers} of erased users left out` : ''
+  ]
   await terminal.print(
     isJson
       ? printableJson({ done: !isDry, ...counts })
-      : `${done}, ${counts.unchanged} unchanged${leftOut > 0 ? `, ${leftOut} left out` : ''}`
+      : `${done}, ${counts.unchanged} unchanged${notes.join('')}`
   )
   if (!durable) terminal.note(notDurable)
 }

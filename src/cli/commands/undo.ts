@@ -9,6 +9,7 @@ import { appNames, readLabel } from '../../platforms/nodejs/app/layout.ts'
 import { keyText, printableJson } from '../../support/escape.ts'
 import { dataFolder, withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../entries/current-items.ts'
+import { ErasedUsers } from '../entries/erased-users.ts'
 import { KeyFormats } from '../entries/key-formats.ts'
 import { isSelected, selectionFlags, selectionOf, someKeyOf } from '../entries/selection.ts'
 import type { Selection } from '../entries/selection.ts'
@@ -77,19 +78,18 @@ export const undoCommand: Command = {
       const saved = new SavedData({ ...target, cluster }, terminal)
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
       mustHave(saved, target)
-      const files = new LostFiles({
+      const options = bulkOptions(invocation, terminal)
+      const erased = new ErasedUsers(access, options)
+      const places = {
         uploads:
           folderOf(invocation, terminal, 'uploads') ?? (await uploadsOf(invocation, terminal)),
         savedUploads: folderOf(invocation, terminal, 'saved-uploads'),
         archived: saved.uploads
-      })
-      const [options, onlyDeleted] = [
-        bulkOptions(invocation, terminal),
-        invocation.switch('only-deleted')
-      ]
+      }
+      const files = new LostFiles(places, erased)
       const formats = new KeyFormats(model, cluster)
-      const planning = { ...target, access, options, terminal, formats, saved, files }
-      await undo(invocation, { ...planning, onlyDeleted })
+      const planning = { ...target, access, options, terminal, formats, saved, files, erased }
+      await undo(invocation, { ...planning, onlyDeleted: invocation.switch('only-deleted') })
     })
     return exitCode.ok
   }

@@ -125,7 +125,8 @@ export function isSelected({ has, hasEntry }: Selection, key: Uint8Array): boole
   return list !== undefined && has(list) && hasEntry?.(list, id) !== false
 }
 
-function placeOf(key: Uint8Array): readonly (string | undefined)[] {
+/** The list and the id of a key, or of the document that it is an edit of. */
+export function placeOf(key: Uint8Array): readonly (string | undefined)[] {
   const owner = documentOf(key) ?? key
   return partsOf(owner)?.map(decodeUtf8) ?? decodeUtf8(owner)?.split('/', 1) ?? []
 }

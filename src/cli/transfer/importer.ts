@@ -11,6 +11,7 @@ import type { Access } from '../access/access.ts'
 import { currentKeys } from '../entries/current-items.ts'
 import { differenceText } from '../entries/difference.ts'
 import { siblingOf, valuesOf, type Siblings } from '../entries/entry-format.ts'
+import type { ErasedUsers } from '../entries/erased-users.ts'
 import { parseJson } from '../entries/json-value.ts'
 import type { KeyFormats } from '../entries/key-formats.ts'
 import { isSelected, type Selection } from '../entries/selection.ts'
@@ -32,6 +33,7 @@ export interface Importing {
   readonly name: string
   readonly formats: KeyFormats
   readonly rules: RecordRules
+  readonly erased: ErasedUsers
   readonly selection: Selection | undefined
 }
 
@@ -41,6 +43,8 @@ export interface ImportCounts {
   unchanged: number
   /** Records of other data than the selected, and those that have expired. */
   leftOut: number
+  /** Records that went with the erasure of their user, and stay away. */
+  ofErasedUsers: number
 }
 
 export interface Pass {
@@ -103,7 +107,7 @@ async function eachStep(
   progress: (count: number) => string,
   take: (step: readonly Placed[], writes: readonly KeyWrite[]) => Promise<boolean>
 ): Promise<Pass> {
-  const counts = { added: 0, changed: 0, unchanged: 0, leftOut: 0 }
+  const counts = { added: 0, changed: 0, unchanged: 0, leftOut: 0, ofErasedUsers: 0 }
   const pass: Pass = { counts, examples: [], durable: true }
   const running: Promise<void>[] = []
   const run = async (step: readonly Placed[]): Promise<void> => {
@@ -127,20 +131,25 @@ async function eachStep(
 }
 
 async function writesOfStep(
-  { access, options, formats }: Importing,
+  { access, options, formats, erased }: Importing,
   step: readonly Placed[],
   { counts, examples }: Pass,
   problems: BadRecords
 ): Promise<readonly KeyWrite[]> {
   const all: KeyWrite[] = []
   const keys = step.map(({ record }) => record.key)
+  const isErased = await erased.had(keys)
   let index = 0
   for await (const now of currentKeys(access, keys, options)) {
-    const { record, place } = step[index++] as Placed
+    const { record, place } = step[index] as Placed
+    const isNew = valuesOf(now.siblings).length === 0
+    if (isErased[index++] === true && isNew) {
+      counts.ofErasedUsers++
+      continue
+    }
     const format = formats.of(record.key)
     const writes = problems.attempt(place, () => writesOf(record, now, format))
     if (writes === undefined) continue
-    const isNew = valuesOf(now.siblings).length === 0
     counts[writes.length === 0 ? 'unchanged' : isNew ? 'added' : 'changed']++
     all.push(...writes)
     if (isNew || writes.length === 0 || examples.length >= examplesMax) continue

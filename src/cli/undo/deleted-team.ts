@@ -2,7 +2,7 @@
  * Gives a deleted team the members that a backup has. Its rows get a version above that of the
  * delete, so the team's roster takes them in. Invitations do not come back.
  */
-import { userGroup } from '../../bindings/teams/ids.ts'
+import { hashOf, userGroup } from '../../bindings/teams/ids.ts'
 import {
   aboutId,
   allTeamsListName,
@@ -10,6 +10,7 @@ import {
   teamListName,
   userListName
 } from '../../bindings/teams/stored.ts'
+import { ordersList, type Order } from '../../bindings/users/orders.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../store/api/requests.ts'
@@ -17,6 +18,7 @@ import { keyBytes } from '../../support/key-input.ts'
 import { utf8 } from '../../support/text.ts'
 import type { Access } from '../access/access.ts'
 import { currentKeys, type Current } from '../entries/current-items.ts'
+import type { ErasedUsers } from '../entries/erased-users.ts'
 import { listOfParts } from '../model/list-name.ts'
 import { siblingsIn, type SavedData } from './saved-data.ts'
 import { newestRowOf, teamRowOf } from './team-rows.ts'
@@ -26,8 +28,8 @@ export interface ReturningTeam {
   readonly members: readonly { readonly user: string; readonly role: string }[]
   /**
    * A page fetches a ticket when it sees its user's row, so the team's list must show her by then.
-   * The row with the team's name is last, because until then the team counts as deleted, and an undo
-   * that was cut off begins again.
+   * The row with the team's name is the last row, because until then the team counts as deleted, and
+   * an undo that was cut off begins again.
    */
   readonly rounds: readonly (readonly KeyWrite[])[]
 }
@@ -36,12 +38,13 @@ interface Sources {
   readonly access: Access
   readonly options: GetOptions
   readonly saved: SavedData
+  readonly erased: ErasedUsers
 }
 
 /** `undefined` for a team that exists, or that the backup does not have. */
 export async function returningTeam(
   team: string,
-  { access, options, saved }: Sources
+  { access, options, saved, erased }: Sources
 ): Promise<ReturningTeam | undefined> {
   const read = async (keys: readonly Uint8Array[]): Promise<readonly Current[]> => {
     const all: Current[] = []
@@ -65,6 +68,20 @@ export async function returningTeam(
   const members = rows.flatMap(({ key, user, role }) =>
     user === undefined || role === undefined ? [] : { key, user, role }
   )
+  const gone: string[] = []
+  for (const { user } of members) if (await erased.has(user)) gone.push(user)
+  if (gone.length > 0 && gone.length === members.length)
+    throw new StoreError(
+      'ERR_NOT_FOUND',
+      'All members of this team are erased, so it stays deleted. Nothing was changed.'
+    )
+  // Only a back end knows the roles, and so who follows an erased admin. She is locked out meanwhile.
+  const sweeps = (
+    await read(gone.map(user => keyBytes([ordersList, `${hashOf(user)}:${team}`])))
+  ).map(({ key, context }, at) => {
+    const order: Order = { type: 'sweep', user: gone[at] as string, entries: false }
+    return { key, context, value: utf8(JSON.stringify(order)) }
+  })
   const ofTeam = await read(members.map(({ key }) => key))
   const ofUsers = await read(
     members.map(({ user }) => keyBytes([listOfParts([userListName, userGroup(user)]), team]))
@@ -83,12 +100,13 @@ export async function returningTeam(
     }))
   return {
     name,
-    members: listed,
+    members: listed.filter(({ user }) => !gone.includes(user)),
     rounds: [
       writes(ofTeam, at => ({ user: members[at]?.user, role: members[at]?.role })),
       writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
       writes(ofAll, () => ({ name, members: listed })),
-      writes(about, () => ({ name, invitations: [] }))
+      writes(about, () => ({ name, invitations: [] })),
+      sweeps
     ]
   }
 }

@@ -16,6 +16,7 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { folderStorage, type FileStorage } from '../../entry/files-server.ts'
 import { appNames } from '../../platforms/nodejs/app/layout.ts'
 import { entriesOf } from '../app-backup/unpack.ts'
+import type { ErasedUsers } from '../entries/erased-users.ts'
 import { reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
@@ -38,10 +39,14 @@ export class LostFiles {
   readonly coming: Map<string, Reference> = new Map()
   /** The paths that cannot be brought back. */
   readonly missing: Set<string> = new Set()
+  /** The paths that went with the erasure of their user. */
+  readonly erased: Set<string> = new Set()
   readonly #places: FilePlaces
+  readonly #erasedUsers: ErasedUsers
   readonly #storage: FileStorage | undefined
 
-  constructor(places: FilePlaces) {
+  constructor(places: FilePlaces, erasedUsers: ErasedUsers) {
+    this.#erasedUsers = erasedUsers
     this.#places = places
     this.#storage = places.uploads === undefined ? undefined : folderStorage(places.uploads)
   }
@@ -83,6 +88,10 @@ export class LostFiles {
     while ((await stored?.isDeleted(path)) === true)
       path = `${dirname(path)}/${hashOf('sha256', path).slice(0, 32)}`
     if ((await stored?.sizeOf(path)) !== undefined) return path
+    if (await this.#erasedUsers.hadFile(saved)) {
+      this.erased.add(saved)
+      return saved
+    }
     const canReturn = stored !== undefined && (await this.#isSaved(saved))
     if (canReturn) this.coming.set(saved, { path, hash })
     else this.missing.add(saved)

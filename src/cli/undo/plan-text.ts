@@ -32,7 +32,9 @@ export function planText(plan: Plan, { saved, files }: Planning, isWhole: boolea
       'file',
       'not found, and left alone; --uploads and --saved-uploads name the folders'
     ],
-    [plan.documentsLeft, 'shared document', 'left alone, since only a deleted one comes back']
+    [plan.documentsLeft, 'shared document', 'left alone, since only a deleted one comes back'],
+    [plan.erased, 'value', 'of erased users left out'],
+    [files.erased.size, 'file', 'of erased users left out']
   ]
   const { name, members = [] } = plan.team ?? {}
   return [
@@ -57,6 +59,7 @@ export function planJson(plan: Plan, { saved, files }: Planning): object {
     deleted,
     unchanged: plan.unchanged,
     documentsLeft: plan.documentsLeft,
+    ofErasedUsers: plan.erased + files.erased.size,
     team: plan.team && { name: plan.team.name, members: plan.team.members },
     files: files.coming.size,
     filesNotFound: [...files.missing],

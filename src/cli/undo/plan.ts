@@ -13,6 +13,7 @@ import { decodeUtf8 } from '../../support/escape.ts'
 import { utf8 } from '../../support/text.ts'
 import type { Access } from '../access/access.ts'
 import { currentItems, currentKeys, type Current } from '../entries/current-items.ts'
+import type { ErasedUsers } from '../entries/erased-users.ts'
 import { EntryFormat, entryNameOf, valuesOf, type Siblings } from '../entries/entry-format.ts'
 import type { KeyFormats } from '../entries/key-formats.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -38,6 +39,8 @@ export interface Plan {
   unchanged: number
   /** Shared documents that exist. Their editors would send all later edits again. */
   documentsLeft: number
+  /** Entries that went with the erasure of their user. */
+  erased: number
 }
 
 export interface Planning {
@@ -47,6 +50,7 @@ export interface Planning {
   readonly formats: KeyFormats
   readonly saved: SavedData
   readonly files: LostFiles
+  readonly erased: ErasedUsers
   /** The one key that is meant, if no more are. */
   readonly key: Uint8Array | undefined
   readonly team: string | undefined
@@ -60,14 +64,8 @@ export async function planUndo(planning: Planning): Promise<Plan> {
   const { access, options, saved, terminal } = planning
   const team =
     planning.team === undefined ? undefined : await returningTeam(planning.team, planning)
-  const plan: Plan = { changes: [], logWrites: [], team, unchanged: 0, documentsLeft: 0 }
-  const logs = new Map<string | undefined, Uint8Array[]>()
-  for (const { key } of saved.records.values()) {
-    if (documentOf(key) === undefined) continue
-    const log = logs.get(listOf(key)) ?? []
-    logs.set(listOf(key), log)
-    log.push(key)
-  }
+  const plan: Plan = { changes: [], logWrites: [], team, unchanged: 0, documentsLeft: 0, erased: 0 }
+  const logs = logsIn(saved)
   const logOfKey = (key: Uint8Array) => logs.get(decodeUtf8(logOf(key)))
   let compared = 0
   for await (const now of currentOf(planning, key => logOfKey(key) !== undefined)) {
@@ -77,6 +75,10 @@ export async function planUndo(planning: Planning): Promise<Plan> {
     const exists = valuesOf(now.siblings).length > 0
     if (exists && log !== undefined) plan.documentsLeft++
     if (exists && (log !== undefined || planning.onlyDeleted)) continue
+    if (!exists && (await isErased(planning, now.key))) {
+      plan.erased++
+      continue
+    }
     const change = await changeOf(planning, now)
     if (change === undefined) {
       if (exists) plan.unchanged++
@@ -88,6 +90,24 @@ export async function planUndo(planning: Planning): Promise<Plan> {
         plan.logWrites.push(...((await changeOf(planning, item))?.writes ?? []))
   }
   return plan
+}
+
+/** The keys of the edits of shared documents, by their lists. */
+function logsIn(saved: SavedData): ReadonlyMap<string | undefined, readonly Uint8Array[]> {
+  const logs = new Map<string | undefined, Uint8Array[]>()
+  for (const { key } of saved.records.values()) {
+    if (documentOf(key) === undefined) continue
+    const log = logs.get(listOf(key)) ?? []
+    logs.set(listOf(key), log)
+    log.push(key)
+  }
+  return logs
+}
+
+async function isErased({ saved, erased }: Planning, key: Uint8Array): Promise<boolean> {
+  const record = saved.records.get(toMapKey(key))?.record
+  if (record === undefined || valuesOf(siblingsIn(record)).length === 0) return false
+  return (await erased.had([key])).includes(true)
 }
 
 /** Each key of the backup, and each that has been added to one of its lists. */

@@ -107,3 +107,31 @@ test('a deleted team comes back to its page with members and photos, and lives o
   expect(await mesh.teams.teamsOf('ada')).toEqual([{ id, name: 'Our flat', role: 'admin' }])
   expect(await ok('undo', 'night', '--team', id)).toMatchObject({ broughtBack: 0, unchanged: 1 })
 })
+
+test('an undo and an import bring nothing of an erased user back, and her team gets an admin', async () => {
+  const { mesh, run, ok } = await app()
+  const [flat, diary] = [
+    await mesh.teams.found('cy', 'Flat'),
+    await mesh.teams.found('cy', 'Diary')
+  ]
+  await mesh.teams.add(flat, 'ada', 'member')
+  const [expenses, settings] = [expensesOf(mesh.peer).in(flat), settingsOf(mesh.peer).in('cy')]
+  const adas = ownId('ada')
+  for (const id of [adas, ownId('cy')]) await expenses.put(id, paint)
+  await settings.put('theme', null, 'dark')
+  await ok('backup', 'night')
+  await ok('export', 'hers', '--user', 'cy', '--own-entries', ...withModel)
+  await Promise.all([mesh.teams.delete(flat), mesh.users.erase('cy', { entries: true })])
+
+  expect(await ok('import', 'hers', ...withModel)).toMatchObject({ added: 0, ofErasedUsers: 2 })
+  expect(await ok('undo', 'night', '--list', 'settings:cy')).toMatchObject({ ofErasedUsers: 1 })
+  const undo = (team: string): string[] => ['undo', 'night', '--team', team, '--yes', ...withModel]
+  await until(async () => (await run(undo(diary))).stderr.includes('All members of this team are'))
+  await until(async () => (await run([...undo(flat), '--dry-run'])).code === 0)
+  expect(await ok(...undo(flat))).toMatchObject({ team: { members: [{ user: 'ada' }] } })
+  await until(async () => {
+    const members = await mesh.teams.members(flat)
+    return members.map(({ user, role }) => `${user} ${role}`).join() === 'ada admin'
+  })
+  expect([await expenses.keys(), await settings.keys()]).toEqual([[adas], []])
+})
