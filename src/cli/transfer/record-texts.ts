@@ -17,6 +17,9 @@ export interface RecordText {
 const recordCharactersMax = 32 * valueBytesMax
 const [tab, lineFeed, carriageReturn, space, quote, comma, backslash] = [9, 10, 13, 32, 34, 44, 92]
 const [arrayStart, arrayEnd, objectStart, objectEnd, byteOrderMark] = [91, 93, 123, 125, 0xfeff]
+/** It begins each record of RFC 7464, which `jq --seq` writes. */
+const recordSeparator = 0x1e
+const separators = new Set([space, tab, comma, byteOrderMark, recordSeparator])
 
 /** Throws `ERR_VALUE_MALFORMED` where no further record can be found. */
 export async function* recordTexts(
@@ -98,8 +101,7 @@ class Cutter {
 
   /** Files that were joined with `cat` have several arrays, or byte order marks in the middle. */
   #isBetweenRecords(code: number): boolean {
-    if (code !== (this.#isInArray ? arrayEnd : arrayStart))
-      return code === space || code === tab || code === comma || code === byteOrderMark
+    if (code !== (this.#isInArray ? arrayEnd : arrayStart)) return separators.has(code)
     this.#isInArray = !this.#isInArray
     return true
   }

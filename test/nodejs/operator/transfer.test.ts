@@ -81,6 +81,7 @@ const forms = {
   array: JSON.stringify(rows),
   indented: JSON.stringify(rows, undefined, '\t'),
   jq: rows.map(row => JSON.stringify(row, undefined, 2)).join('\n'),
+  sequence: lines.map(line => `\u001E${line}\n`).join(''),
   powerShell: Buffer.from(`\uFEFF${lines.join('\r\n')}`, 'utf16le')
 }
 
