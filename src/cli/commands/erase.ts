@@ -111,6 +111,10 @@ async function answerTo(
   }
 }
 
+/** An address in place of an id would erase nobody, and look like a success. */
+const unknownText =
+  "This name has no entry, file or team. Is it the name that the app's login gives, such as an id?"
+
 function erasureText(erasure: Erasure, fate: 'would go' | 'is erased'): string {
   const { user, privateEntries, ownEntries, files, keptFiles, stuckActions, teams } = erasure
   const entries = (count: number): string => `${count} ${count === 1 ? 'entry' : 'entries'}`
@@ -125,7 +129,9 @@ function erasureText(erasure: Erasure, fate: 'would go' | 'is erased'): string {
   const kept =
     keptFiles > 0 ? [`${counted(keptFiles, 'file')} in teams and public collections.`] : []
   const listed = (lines: readonly string[]): string[] => lines.map(line => `  - ${line}`)
+  const isUnknown = privateEntries + ownEntries + files + keptFiles + teams.length === 0
   return [
+    ...(isUnknown ? [unknownText] : []),
     `Of ${printableJson(user)}, this ${fate}:`,
     ...listed(going),
     'This stays:',

@@ -100,6 +100,8 @@ test('the command erases a user down to the bytes, and his offline device brings
     code: 64,
     stderr: expect.stringContaining('add --yes')
   })
+  const byAddress = await run(['erase', `${user}@example.com`, '--dry-run'])
+  expect(byAddress.text).toMatch(/^This name has no entry, file or team/)
   const asked = await answering('n\n', ['erase', user])
   expect(asked.stderr).toMatch(/"Flat".*new admin is "dan"[^]*This stays:[^]*Backups[^]*y\/N/)
   expect(await mesh.users.isErased(user)).toBe(false)
