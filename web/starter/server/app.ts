@@ -15,6 +15,7 @@ export async function startApp() {
       return user && { user }
     },
     teams: rules,
+    onErase: async user => (await login).erase(user),
     actions: defineActions,
     files: { fileBytesMax: 20_000_000 },
     // In production, an empty folder may be a lost volume.

@@ -18,6 +18,8 @@ export interface Login {
   routes: Router
   /** The id of the user who is logged in, if there is one. */
   userOf(request: Request): Promise<string | undefined>
+  /** Deletes the account, with its address, its password and its logins. */
+  erase(user: string): Promise<void>
 }
 
 /** Development has accounts of its own, so its sample users never reach production. */
@@ -25,6 +27,8 @@ const accounts = `${data}/${isDevelopment ? 'dev-accounts' : 'accounts'}`
 
 export async function openLogin(mesh: Mesh): Promise<Login> {
   const database = new DatabaseSync(`${accounts}.db`, { timeout: 5000 })
+  // Otherwise the bytes of a deleted account would stay in the file.
+  database.exec('PRAGMA secure_delete = ON')
   chmodSync(`${accounts}.db`, 0o600)
   const options: BetterAuthOptions = {
     baseURL: origin,
@@ -57,7 +61,8 @@ export async function openLogin(mesh: Mesh): Promise<Login> {
   const query = { disableRefresh: true }
   return {
     routes,
-    userOf: async ({ headers }) => (await auth.api.getSession({ headers, query }))?.user.id
+    userOf: async ({ headers }) => (await auth.api.getSession({ headers, query }))?.user.id,
+    erase: async user => (await auth.$context).internalAdapter.deleteUser(user)
   }
 }
 
