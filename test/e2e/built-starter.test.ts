@@ -3,27 +3,14 @@
  * account, so each needs those before it.
  */
 import { execFileSync } from 'node:child_process'
-import {
-  cpSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync
-} from 'node:fs'
+import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { freePorts } from '../../src/cli/start/listen.ts'
+import { BuiltStarter } from '../setup/built-starter.ts'
 import { Shell } from '../setup/followed-page.ts'
-import { tool } from '../setup/installed.ts'
 import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
 import { getAs } from '../setup/page-requests.ts'
@@ -32,9 +19,8 @@ import { long } from '../setup/sample.ts'
 import { deployFile, poll } from '../setup/scrape.ts'
 import { TaskWindow } from '../setup/task-window.ts'
 
-const app = mkdtempSync(join(tmpdir(), 'dynamesh-built-starter-'))
-const [port = 0] = await freePorts('127.0.0.1', 1)
-const url = `http://localhost:${port}`
+const starter = await BuiltStarter.copy()
+const { folder: app, url } = starter
 const account = { email: 'ada@tasks.example', password: 'green tea' }
 const dayMs = 86_400_000
 let server: Shell
@@ -42,55 +28,23 @@ let browser: Browser
 let ada: TaskWindow
 let ben: TaskWindow
 let link: string
-let visitors = 0
 
 function edit(file: string, from: string, to: string): void {
   writeFileSync(join(app, file), replaced(readFileSync(join(app, file), 'utf8'), [[from, to]]))
 }
 
-/** The starter, with the packages of this project. */
-function copyStarter(): void {
-  cpSync(join(projectFolder, 'web/starter'), app, { recursive: true })
-  for (const name of ['package.json', 'tsconfig.json'])
-    renameSync(join(app, `${name}.template`), join(app, name))
-  const manifest = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8')) as Record<
-    string,
-    object
-  >
-  for (const name of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
-    const link = join(app, 'node_modules', name)
-    mkdirSync(dirname(link), { recursive: true })
-    symlinkSync(
-      name === 'dynamesh' ? projectFolder : join(projectFolder, 'node_modules', name),
-      link
-    )
-  }
-}
-
 async function start(): Promise<void> {
-  server = new Shell(app, 'exec node server/main.ts', { PORT: String(port), DATA: 'volume' })
-  await poll('the server', () => server.hasPrinted(url), 120_000)
+  server = await starter.start('volume')
 }
 
-/** The test stands for a proxy on the app's machine, and each visitor has an address. */
 async function visit(path: string, options: BrowserContextOptions = {}): Promise<TaskWindow> {
-  const extraHTTPHeaders = { 'x-forwarded-for': `198.51.100.${(visitors += 1)}` }
-  const context = await browser.newContext({ ...options, extraHTTPHeaders })
-  const window = new TaskWindow(await context.newPage())
+  const window = new TaskWindow(await starter.newDevice(browser, options))
   await window.page.goto(url + path)
   return window
 }
 
 const teamsIn = ({ page }: TaskWindow): Promise<string[]> =>
   page.getByLabel('Team').locator('option').allTextContents()
-
-/** An open WebSocket would outlast the switch, so the page loads again, from its service worker. */
-async function goOffline(window: TaskWindow): Promise<void> {
-  await window.sees('on the server')
-  await window.isInstalled()
-  await window.page.context().setOffline(true)
-  await window.page.reload()
-}
 
 async function post(path: string, headers: Record<string, string>, body: string): Promise<number> {
   const type = path.startsWith('/api/') ? 'json' : 'x-www-form-urlencoded'
@@ -105,7 +59,6 @@ async function post(path: string, headers: Record<string, string>, body: string)
 }
 
 beforeAll(async () => {
-  copyStarter()
   const policy = /Content-Security-Policy (".*")/.exec(deployFile('Caddyfile'))?.[1] ?? ''
   const setPolicy = `response.set('content-security-policy', ${policy}) && next()`
   edit('server/main.ts', 'express()', `express().use((_, response, next) => ${setPolicy})`)
@@ -117,7 +70,7 @@ beforeAll(async () => {
     write,
     `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
   )
-  await new Shell(app, `${tool('vite')} build`).succeeds()
+  await starter.build()
   await start()
   // The pages of `startBrowser` report no requests, and cannot go offline.
   browser = await chromium.launch(launchOptions())
@@ -237,7 +190,7 @@ test('a comment has the name of its author, who alone can edit it', async () => 
 
 test('offline, a user founds and fills a team, and learns later that he has lost another', async () => {
   const { page } = ben
-  await goOffline(ben)
+  await ben.goOffline()
   await ben.add('Buy coffee')
   await ada.answer(ada.page.locator('.members').getByRole('button', { name: 'Remove' }))
   await ada.sees('Members (1)')

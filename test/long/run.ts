@@ -108,6 +108,12 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'an import that is killed doubles nothing, and a large one takes little memory',
     needsBuild: true
   },
+  week: {
+    script: 'week/run.ts',
+    shows:
+      'an operator corrects, undoes, imports and erases on the starter, while devices are offline',
+    needsBuild: true
+  },
   feed: {
     script: 'feed/run.ts',
     shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'

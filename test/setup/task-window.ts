@@ -43,6 +43,23 @@ export class TaskWindow {
     await this.task(title).getByRole('button', { name }).click()
   }
 
+  async tick(title: string): Promise<void> {
+    await this.task(title).getByLabel('Done').click()
+    await this.seesDone(title)
+  }
+
+  async show(team: string): Promise<void> {
+    await this.page.getByLabel('Team').selectOption({ label: team })
+  }
+
+  /** An open WebSocket would outlast the switch, so the page loads again, from its service worker. */
+  async goOffline(): Promise<void> {
+    await this.sees('on the server')
+    await this.isInstalled()
+    await this.page.context().setOffline(true)
+    await this.page.reload()
+  }
+
   /** Opens the members of the team, or the comments on a task. */
   async unfold(what: 'Members' | 'Comments', title?: string): Promise<void> {
     const within = title === undefined ? this.page : this.task(title)

@@ -26,7 +26,20 @@ export class Ledger {
   }
 
   note(title: string, fields: Partial<Row> = {}): void {
-    this.#rows.set(title, { title, taker: '', hasFile: false, ...fields })
+    this.#rows.set(title, {
+      title,
+      isDone: false,
+      taker: '',
+      comments: [],
+      hasFile: false,
+      ...fields
+    })
+  }
+
+  change(title: string, fields: Partial<Row>): void {
+    const row = { ...(this.#rows.get(title) ?? assert.fail(`no task is "${title}"`)), ...fields }
+    this.#rows.delete(title)
+    this.#rows.set(row.title, row)
   }
 
   /** Adds a task with a photo, takes it, and types into its title. Each would show if it came twice. */

@@ -10,15 +10,18 @@ export const fileSizes: readonly number[] = [...Object.values(photoBytes), voice
 
 export interface Row {
   readonly title: string
+  readonly isDone: boolean
   readonly taker: string
+  /** Each begins with its author's name. */
+  readonly comments: readonly string[]
   /** True once the device has the bytes. */
   readonly hasFile: boolean
 }
 
 /** A decoder passes over what follows the picture, and the device checks the hash of all of it. */
-function photo(bytes: number): Buffer {
+function photo(bytes: number, mark: string): Buffer {
   const pixel = Buffer.from('R0lGODlhAQABAIAAAAAAAP///ywAAAAAAQABAAACAUwAOw==', 'base64')
-  return Buffer.concat([pixel, randomBytes(bytes)], bytes)
+  return Buffer.concat([pixel, Buffer.from(mark), randomBytes(bytes)], bytes)
 }
 
 /** A second of a sawtooth as WAV: one channel, 8,000 samples of one byte. */
@@ -33,8 +36,9 @@ function voiceNote(): Buffer {
 }
 
 export class MediaWindow extends TaskWindow {
-  async addWithPhoto(title: string, size: keyof typeof photoBytes): Promise<void> {
-    await this.#addWith(title, 'image/gif', photo(photoBytes[size]))
+  /** The bytes of the photo have `mark`, by which a test finds them on a disk. */
+  async addWithPhoto(title: string, size: keyof typeof photoBytes, mark = ''): Promise<void> {
+    await this.#addWith(title, 'image/gif', photo(photoBytes[size], mark))
   }
 
   async addWithVoiceNote(title: string): Promise<void> {
@@ -45,7 +49,9 @@ export class MediaWindow extends TaskWindow {
     return this.page.locator('li').evaluateAll(items =>
       items.map(item => ({
         title: item.querySelector<HTMLInputElement>('[aria-label=Title]')?.value ?? '',
-        taker: item.querySelector('span')?.textContent.replace('taken by ', '') ?? '',
+        isDone: item.querySelector('[aria-label=Done]:checked') !== null,
+        taker: item.querySelector(':scope > span')?.textContent.replace('taken by ', '') ?? '',
+        comments: Array.from(item.querySelectorAll('details span'), span => span.textContent),
         hasFile: item.querySelector('[src^="blob:"]') !== null
       }))
     )
