@@ -2,7 +2,7 @@
 import { toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
+import { decodeUtf8, keyText, printableJson } from '../../support/escape.ts'
 import { placeOf } from '../../support/json-faults.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -15,6 +15,7 @@ import { textIn } from '../terminal/text-file.ts'
 import { differenceText } from './difference.ts'
 import { EntryFormat, entryNameOf, type Siblings } from './entry-format.ts'
 import { parseJson } from './json-value.ts'
+import { adviceFor } from './team-names.ts'
 import { appKindOf } from './wrecking.ts'
 
 interface Putting {
@@ -29,6 +30,11 @@ interface Putting {
 export async function putEntry(putting: Putting, model: Model): Promise<boolean> {
   const { invocation, terminal, access, key, value } = putting
   const name = entryNameOf(key)
+  // A key whose JSON has a mistake is a plain key, which no page reads.
+  if (name === undefined && invocation.has('model') && decodeUtf8(key)?.startsWith('[') === true)
+    throw usageError(
+      `The key of an entry is JSON like '["tasks","milk"]', with two backslashes for each one. Nothing was written.`
+    )
   // A script may copy the stored bytes that `dynamesh get` has given it.
   if (name === undefined || appKindOf(value) === 'entry') return false
   const options = invocation.has('model') ? model.mustHave(name[0]) : model.optionsOf(name[0])
@@ -37,6 +43,9 @@ export async function putEntry(putting: Putting, model: Model): Promise<boolean>
   if (mode !== undefined)
     throw usageError(`An edit is made to the entry as it is now, so --${mode} needs --raw.`)
   const given = jsonIn(value)
+  // A client may write an entry, and not read teams.
+  const advice = await adviceFor(access, name[0]).catch(() => undefined)
+  if (advice !== undefined) throw usageError(`${advice} A key has two. Nothing was written.`)
   const format = new EntryFormat(options, (await access.status()).cluster, name)
   const read = await access.get(key, getOptions(invocation, terminal))
   const siblings = readableOf(putting, format, read.siblings)

@@ -79,6 +79,10 @@ test('a deleted team comes back to its page with members and photos, and lives o
   await delivered(ben)
   await until(async () => (await mesh.teams.roleOf(id, 'ben')) === 'admin')
   await mesh.teams.add(id, 'ada', 'member')
+  for (const list of [`expenses:${id}`, expenses.list]) {
+    const mistyped = await run(['put', `["${list}","paint"]`, '--value', '{}', ...withModel])
+    expect(mistyped.stderr).toMatch(/backslash.*Nothing was written/)
+  }
   await ok('backup', 'night')
   await ok('export', 'all', '--team', id)
   // Each of these names a list that no page reads.
