@@ -135,7 +135,9 @@ function keyOf(
   fields: ReadonlyMap<string, unknown>,
   rules: RecordRules
 ): Uint8Array {
-  const [name, id] = [rules.idField, fields.get(rules.idField)]
+  const [name, given] = [rules.idField, fields.get(rules.idField)]
+  // `mongoexport` writes an id as `{"$oid":"6553…"}`.
+  const id = (Object(given) as { readonly $oid?: unknown }).$oid ?? given
   if (list === undefined) throw bad('it names no list; say where it belongs with --list LIST')
   if (typeof list !== 'string' || list === '')
     throw bad('the field list must be the name of a list')

@@ -87,7 +87,12 @@ const forms = {
 
 test('an import takes the forms in which people save JSON', async () => {
   const { peer, run } = await book()
-  for (const [name, stdin] of Object.entries({ ...forms, gzip: gzipSync(forms.lines) })) {
+  const mongoexport = JSON.stringify(rows.map(row => ({ ...row, id: { $oid: String(row.id) } })))
+  for (const [name, stdin] of Object.entries({
+    ...forms,
+    mongoexport,
+    gzip: gzipSync(forms.lines)
+  })) {
     const words = ['import', '-', '--list', `expenses:${name}`, ...withModel]
     expect((await run(words, { stdin })).text).toBe('2 added, 0 changed, 0 unchanged\n')
     expect((await run(words, { stdin })).text).toBe('0 added, 0 changed, 2 unchanged\n')
