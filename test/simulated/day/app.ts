@@ -19,7 +19,7 @@ export function openApp(openers: Openers): Promise<Session | undefined> {
 export function serveApp(
   peer: Peer,
   signer: GuardedCluster,
-  login: (request: Request) => Login | undefined
+  login: (request: Request) => Promise<Login | undefined>
 ): SessionHandler {
   return sessionHandlerOn(
     { issueTicket: (_key, terms) => signer.ticket(terms), authorityOf: () => authority },
@@ -27,7 +27,7 @@ export function serveApp(
       peer,
       key: 'simulated',
       path: '/api/mesh',
-      login: async request => login(request),
+      login,
       onError() {}
     }
   )

@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest'
 import { sample } from '../../setup/sample.ts'
 import { runDay } from './day.ts'
+import { firstSeedWithTeams } from './scene.ts'
 
-test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
+test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
   'writes, text, actions and files have one order, one state and one sign-out: seed %i',
   async seed => {
     const { problems, counts } = await runDay(seed)
@@ -12,8 +13,18 @@ test.each(Array.from({ length: sample(24) }, (_, index) => index + 1))(
   }
 )
 
+test.each(Array.from({ length: sample(4) }, (_, index) => index + firstSeedWithTeams + 1))(
+  'in teams, nobody has more rights than the list of members shows: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['team rights checked: write']).toBeGreaterThan(0)
+  }
+)
+
 test('a seed gives the same day each time', async () => {
-  const [first, second] = [await runDay(0), await runDay(0)]
+  const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
+  expect(first.problems).toEqual([])
   expect(first.trace.length).toBeGreaterThan(100)
   expect(second.trace).toEqual(first.trace)
 })

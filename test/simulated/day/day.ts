@@ -1,12 +1,17 @@
 /** One day in the life of an app, decided by its seed. `README.md` in this folder explains it. */
 import { Device, type World } from './device.ts'
 import { endDay } from './ending.ts'
-import { faults, type FaultName } from './faults.ts'
+import { faults } from './faults.ts'
 import { Ledger, tokensIn } from './ledger.ts'
 import { inRealm, installRealms } from './realm.ts'
 import { Scene } from './scene.ts'
 import { Servers } from './servers.ts'
 import { Site } from './site.ts'
+import { ChangedPage } from './teams/changed-page.ts'
+import { changeByBackEnd, foundOffice, teamFaults } from './teams/events.ts'
+import { Rights } from './teams/rights.ts'
+import { teamErrands } from './teams/steps.ts'
+import { Traffic } from './teams/traffic.ts'
 import { errands, runErrand } from './work.ts'
 
 const steps = 24
@@ -22,11 +27,14 @@ export interface Day {
 export async function runDay(seed: number, tracesMessages = false): Promise<Day> {
   const scene = new Scene(seed, tracesMessages)
   const ledger = new Ledger(scene)
-  const servers = new Servers(scene, ledger)
-  const site = new Site(scene, ledger, servers)
+  const rights = new Rights(scene)
+  const traffic = new Traffic(scene, rights)
+  const servers = new Servers(scene, ledger, rights)
+  const site = new Site({ scene, ledger, servers, rights, traffic })
+  const world = { scene, ledger, rights, traffic, servers, site, devices: [], links: [] }
   const removeRealms = installRealms()
   try {
-    await inRealm(scene.realm, () => play({ scene, ledger, servers, site, devices: [] }))
+    await inRealm(scene.realm, () => play(world))
   } catch (error) {
     scene.found('BROKE', error instanceof Error ? (error.stack ?? '') : String(error))
   } finally {
@@ -37,31 +45,41 @@ export async function runDay(seed: number, tracesMessages = false): Promise<Day>
 }
 
 async function play(world: World): Promise<void> {
-  const { scene, ledger, servers, devices } = world
+  const { scene, ledger, servers, devices, rights, traffic } = world
   scene.stage.cluster.observer = {
     threw: (peer, error) => scene.found('BROKE', `${peer}: ${String(error)}`),
     becameDurable: (peer, batch) => {
-      for (const operation of servers.includes(peer) ? batch : [])
-        for (const token of operation.type === 'put' ? tokensIn(operation.value) : [])
-          ledger.arrived(ledger.named(token))
-    }
+      for (const operation of servers.includes(peer) ? batch : []) {
+        if (operation.type !== 'put') continue
+        for (const token of tokensIn(operation.value)) ledger.arrived(ledger.named(token))
+        if (scene.hasTeams) rights.stored(operation.key, operation.value)
+      }
+    },
+    sent: (from, to, message) => scene.hasTeams && traffic.sent(from, to, message)
   }
   await servers.start(scene.pick([1, 1, 1, 3]))
+  if (scene.hasTeams) await foundOffice(world)
   devices.push(new Device(world, 'phone', 'ann', 2))
-  devices.push(new Device(world, 'tablet', scene.pick(users), scene.pick([1, 1, 2])))
-  if (scene.oneIn(4)) devices.push(new Device(world, 'laptop', 'bob', 1))
+  devices.push(
+    new Device(world, 'tablet', scene.hasTeams ? 'bob' : scene.pick(users), scene.pick([1, 1, 2]))
+  )
+  if (scene.oneIn(4)) devices.push(new Device(world, 'laptop', scene.hasTeams ? 'ann' : 'bob', 1))
   for (const device of devices) device.logIn(device.owner)
+  if (scene.hasTeams)
+    world.changedPage = new ChangedPage(world, scene.pick(['joann', 'joann', 'ann']))
   await scene.pass(2000)
-  // A day has half of the kinds of faults, so that some days have many of the same kind.
-  const kinds = (Object.keys(faults) as FaultName[]).filter(() => scene.oneIn(2))
-  kinds.push('offline')
+  // A day has only some of the kinds of faults, so that some days have many of the same kind.
+  const kinds = Object.entries(faults).filter(() => scene.oneIn(scene.hasTeams ? 3 : 2))
+  kinds.push(['offline', faults.offline])
+  if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
   const later = (act: () => void): void =>
     scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
   for (let step = 0; step < steps; step++) {
     for (const device of devices) comeBack(device)
-    const [device, kind] = [scene.pick(devices), scene.pick(kinds)]
+    const [device, [kind, fault]] = [scene.pick(devices), scene.pick(kinds)]
     work(device)
-    if (!scene.oneIn(3) && faults[kind](world, device, later)) scene.count(`fault: ${kind}`)
+    if (scene.hasTeams && scene.oneIn(4)) changeByBackEnd(world)
+    if (!scene.oneIn(3) && fault(world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
   }
   scene.isEnding = true
@@ -82,6 +100,6 @@ function comeBack(device: Device): void {
 function work(device: Device): void {
   const { scene } = device.world
   const screen = scene.pick(device.runningPages)?.screen
-  const errand = scene.pick(errands)
+  const errand = scene.hasTeams && !scene.oneIn(4) ? scene.pick(teamErrands) : scene.pick(errands)
   screen?.page.input(() => scene.watch(runErrand(screen, errand)))
 }

@@ -17,6 +17,10 @@ import type { Scene } from './scene.ts'
 import type { Screen } from './screen.ts'
 import type { Servers } from './servers.ts'
 import type { Site } from './site.ts'
+import type { ChangedPage } from './teams/changed-page.ts'
+import type { Rights } from './teams/rights.ts'
+import type { Link as InvitationLink } from './teams/steps.ts'
+import type { Traffic } from './teams/traffic.ts'
 
 /** What a device is part of. */
 export interface World {
@@ -25,6 +29,10 @@ export interface World {
   readonly servers: Servers
   readonly site: Site
   readonly devices: Device[]
+  readonly rights: Rights
+  readonly traffic: Traffic
+  readonly links: InvitationLink[]
+  changedPage?: ChangedPage
 }
 
 /** A silent link is not closed, and carries nothing. */
@@ -154,6 +162,7 @@ export class Device {
     const browser = new SimulatedBrowser(host, host.run as PeerRun, random.fork(peer))
     this.#browsers.set(storage, browser)
     this.#peers.push(peer)
+    this.world.traffic.users.set(peer, storage.slice(storage.lastIndexOf('-') + 1))
     if (this.#link !== 'up') stage.cluster.network.isolate(peer, this.#link === 'silent')
     host.storage.onDurable = batch => {
       if (deletesIdentity(batch) && this.#browsers.get(storage) === browser) this.#deleted(storage)

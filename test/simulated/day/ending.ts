@@ -7,7 +7,18 @@ import { leftUndone, takeOutAgain } from './absence.ts'
 import type { Device, World } from './device.ts'
 import { deleteDrafts } from './full-servers.ts'
 import { tokensIn, type Work } from './ledger.ts'
+import type { Screen } from './screen.ts'
 import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
+import {
+  checkErased,
+  checkTeams,
+  fateInTeam,
+  openTexts,
+  pressButtons,
+  wrongTeams,
+  tokensInTeams
+} from './teams/ending.ts'
+import { spotOfFile, spotOfKey } from './teams/model.ts'
 import { runErrand } from './work.ts'
 
 /** Longer than any timeout and any wait between two attempts. */
@@ -45,6 +56,7 @@ export async function endDay(world: World): Promise<void> {
     }
     await comeToRest(world, userOf, work => ledger.isAtRisk(work))
   }
+  if (scene.hasTeams) await endTeams(world)
   // Few videos arrive early enough in the day for another device to download them.
   for (const { screen } of devices.flatMap(({ pages }) => pages.slice(0, 1)))
     screen?.page.input(() => scene.watch(runErrand(screen, ['view'])))
@@ -52,8 +64,29 @@ export async function endDay(world: World): Promise<void> {
   const { backEnd } = servers
   if (backEnd === undefined) return scene.found('BROKE', 'no back end runs')
   const times = await scene.until(timesAt(backEnd.peer))
+  for (const token of await scene.until(tokensInTeams(world, backEnd.peer)))
+    times.set(token, (times.get(token) ?? 0) + 1)
   for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
-  ledger.checkEnd(times)
+  ledger.checkEnd(times, work => fateInTeam(world, work))
+  if (scene.hasTeams) checkErased(world)
+}
+
+async function endTeams(world: World): Promise<void> {
+  const { scene, devices } = world
+  const rest = (): Promise<void> =>
+    comeToRest(
+      world,
+      device => device.user ?? device.owner,
+      work => work.arrivedAtMs === undefined
+    )
+  world.changedPage?.stop()
+  await checkTeams(world)
+  await rest()
+  const screens = (): Screen[] =>
+    devices.flatMap(({ pages }) => pages.flatMap(page => page.screen ?? []))
+  await scene.pass(restsWithinMs, () => screens().every(screen => !wrongTeams(screen)))
+  for (const screen of screens()) screen.page.input(() => pressButtons(screen))
+  await rest()
 }
 
 /** On each device a user logs in, and waits until it has nothing more to send. */
@@ -70,11 +103,15 @@ async function comeToRest(
     )
     if (device.user !== user || screens.length === 0)
       return `${device.name} does not open for ${user}`
-    for (const { session, page } of screens) {
+    for (const screen of screens) {
+      const { session, page } = screen
       const [state, problems] = [session.sync().snapshot(), session.problems().snapshot()]
       if (state !== (problems.length > 0 ? 'refused' : 'on the server'))
         return `${page.name} says "${state}", and lists ${problems.length} problems`
-      if (problems.some(lacksGrant))
+      // The state "refused" does not tell whether a change of a team is still to come.
+      if (scene.hasTeams && session.actions.live().snapshot().waiting.length > 0)
+        return `${page.name} has an action without an answer`
+      if (problems.some(problem => lacksGrant(screen, problem)))
         return `${page.name} lists work as forbidden, although ${user} has the grant`
     }
     return undefined
@@ -82,10 +119,11 @@ async function comeToRest(
   const isOwed = ([device, user]: readonly [Device, string]): boolean =>
     ledger
       .heldBy(device.accountOf(user))
-      .some(work => isMissing(work) && work.listedUntilMs !== Infinity)
+      .some(work => isMissing(work) && work.listedUntilMs !== Infinity && !fateInTeam(world, work))
   for (let waitedMs = 0; waitedMs < restsWithinMs; waitedMs += 1000) {
     for (const [device, user] of users) device.screenOf(user)
     renewUnlisted(world)
+    if (scene.hasTeams) openTexts(world)
     await scene.pass(1000)
     if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
   }
@@ -97,14 +135,27 @@ async function comeToRest(
   }
 }
 
-function lacksGrant({ kind, error }: SessionProblem): boolean {
-  return kind !== 'action' && error.code === 'ERR_FORBIDDEN'
+/** True for work that is listed as forbidden, although its user has the right to do it. */
+function lacksGrant({ page, account }: Screen, problem: SessionProblem): boolean {
+  if (problem.kind === 'action' || problem.error.code !== 'ERR_FORBIDDEN') return false
+  const spots =
+    problem.kind === 'file'
+      ? [spotOfFile(problem.file.path)]
+      : (problem.kind === 'write' ? problem.write.keys : [problem.key]).map(spotOfKey)
+  const { rights } = page.device.world
+  return spots.every(spot => spot === undefined || rights.shows(account.user, 'write', spot))
 }
 
 /** Such a device learns of a new grant only when its ticket is due, which takes half an hour. */
 function renewUnlisted({ scene, site, devices }: World): void {
   for (const { screen } of devices.flatMap(({ runningPages }) => runningPages)) {
-    if (screen?.session.problems().snapshot().some(lacksGrant) !== true) continue
+    if (
+      screen?.session
+        .problems()
+        .snapshot()
+        .some(each => lacksGrant(screen, each)) !== true
+    )
+      continue
     const { peer } = screen.session
     if (!site.unlistedPeers.has(peer.peerId)) continue
     scene.count('excused: a new grant, for a device that a restore has taken from the list')

@@ -7,7 +7,7 @@ import { signOut } from './sign-out.ts'
 import { errands, runErrand } from './work.ts'
 
 /** Returns false if it cannot happen now. */
-type Fault = (world: World, device: Device, later: Later) => boolean
+export type Fault = (world: World, device: Device, later: Later) => boolean
 
 /** Does something after a fault's usual time, unless the day is over by then. */
 type Later = (act: () => void) => void
@@ -54,6 +54,7 @@ const restore =
       if (restoring !== undefined) scene.watch(restoring.then(() => site.renewAgain(backedUpAtMs)))
       if (restoring !== undefined) site.unlistPeers(backedUpAtMs)
       restoreFiles?.()
+      if (restoring === undefined) site.restoredAloneAtMs = scene.nowMs
     }
     later(putBack)
     return true
@@ -178,5 +179,3 @@ export const faults = {
   'files restored': restore('files'),
   'servers and files restored': restore('servers', 'files')
 } satisfies Record<string, Fault>
-
-export type FaultName = keyof typeof faults

@@ -24,7 +24,9 @@ export const fileSteps = {
   /** Opens a file of any user, and another device's video if it can. It goes on in the background. */
   async view({ page, session, account }) {
     const { scene, ledger } = page.device.world
-    const files = ledger.all.filter(isFile).filter(({ arrivedAtMs }) => arrivedAtMs !== undefined)
+    const files = ledger.all
+      .filter(isFile)
+      .filter(({ arrivedAtMs, team }) => arrivedAtMs !== undefined && team === undefined)
     const videos = files.filter(file => file.reference.size > 1000 && file.account !== account)
     if (files.length === 0) return
     const file = scene.pick(videos.length > 0 ? videos : files)
@@ -65,8 +67,12 @@ function copy(screen: Screen, source: File): Promise<void> {
 }
 
 /** A delete is work too. It has arrived when the storage has its mark. */
-function remove(screen: Screen, file: File): Promise<void> {
-  const work = Object.assign(begin(screen, 'file'), { deletes: file, path: file.reference.path })
+export function remove(screen: Screen, file: File): Promise<void> {
+  const work = Object.assign(begin(screen, 'file'), {
+    deletes: file,
+    path: file.reference.path,
+    team: file.team
+  })
   screen.page.note(`${work.token} is the delete of ${file.token}`)
   file.isGivenUp = true
   return taken(screen, [work], screen.session.files.delete(file.reference))
@@ -80,16 +86,17 @@ async function withFile(screen: Screen, act: (file: File) => Promise<void>): Pro
   const files = ledger.all
     .filter(isFile)
     .filter(file => file.account.user === account.user && file.isGivenUp !== true)
+    .filter(({ team }) => team === undefined)
     .filter(file => own.includes(file) || !ledger.isAtRisk(file))
   if (files.length > 0) await act(scene.pick(files))
 }
 
-function isFile(work: Work): work is File {
+export function isFile(work: Work): work is File {
   return work.reference !== undefined && work.acceptedAtMs !== undefined
 }
 
 /** A frozen page hears of its file's path when another tab has long sent or discarded that file. */
-function noting({ page }: Screen, work: Work): (reference: FileReference) => void {
+export function noting({ page }: Screen, work: Work): (reference: FileReference) => void {
   return reference => {
     Object.assign(work, { reference, path: reference.path })
     const { site, ledger } = page.device.world

@@ -39,6 +39,9 @@ export interface Work {
   /** The entry that a write changes. */
   readonly place: string | undefined
   readonly begunAtMs: number
+  /** The team in which it lies. */
+  team?: string | undefined
+  collection?: string
   /** Of a file, or of its delete. */
   path?: string
   reference?: FileReference
@@ -225,13 +228,16 @@ export class Ledger {
   }
 
   /** `times` has how often each token counts at the servers when the day is over. */
-  checkEnd(times: ReadonlyMap<string, number>): void {
+  checkEnd(
+    times: ReadonlyMap<string, number>,
+    fateInTeam: (work: Work) => string | undefined
+  ): void {
     for (const work of this.all) {
       const count = times.get(work.token) ?? 0
       const subject = `${work.token} of ${work.account.name}`
       if (count > 1) this.#scene.found('NOT-ONCE', `${subject} counts ${count} times`)
       if (work.acceptedAtMs === undefined) continue
-      const fate = count > 0 ? 'end: arrived' : this.#fateOfMissing(work)
+      const fate = count > 0 ? 'end: arrived' : (this.#fateOfMissing(work) ?? fateInTeam(work))
       if (fate !== undefined) this.#scene.count(fate)
       else this.#scene.found('NOT-ONCE', `${subject} is lost: ${lastNewsOf(work)}`)
     }

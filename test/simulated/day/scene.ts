@@ -14,8 +14,18 @@ export const dayChecks = {
   SWALLOWED: 'a bound field shows each letter at once, and keeps it',
   'HELD-UP': 'a frozen tab holds up no work of another tab',
   'LOCKED-OUT': 'full servers let each user log in, read and delete',
-  'LEFT-UNDONE': 'once any state says "on the server", nothing is left for the device to do'
+  'LEFT-UNDONE': 'once any state says "on the server", nothing is left for the device to do',
+  'NO-RIGHT': 'no server takes or gives more than the list of members has shown',
+  FORGED: 'an own entry is written only by its author, or by a role that writes all',
+  'NO-ADMIN': 'each team that is not deleted has an admin',
+  DENIED: 'what `team.can` allows is not refused while nothing changes',
+  'NOT-ERASED': 'a deleted team is erased, and stays so',
+  FALLEN: 'the generation of a user never falls',
+  DISAGREE: 'at rest the roster, the lists and the pages show the same members'
 } as const
+
+/** In the days before it, all work and all faults are of other kinds, and so meet more often. */
+export const firstSeedWithTeams = 1001
 
 export type DayCheck = keyof typeof dayChecks
 
@@ -26,6 +36,7 @@ export class Scene {
   readonly stage: Stage
   readonly random: Prng
   readonly trace: Trace
+  readonly hasTeams: boolean
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
   /** How often each kind of work, each fault and each excuse happened. */
@@ -39,6 +50,7 @@ export class Scene {
   /** With `tracesMessages`, the trace also has what the peers send each other. */
   constructor(seed: number, tracesMessages: boolean) {
     const random = (this.random = prng(`day ${seed}`))
+    this.hasTeams = seed >= firstSeedWithTeams
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
     this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
     this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()

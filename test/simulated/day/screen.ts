@@ -3,11 +3,13 @@ import { Doc } from 'yjs'
 import type { Session, SessionProblem } from '../../../src/bindings/session/types.ts'
 import { syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
 import type { Live, LiveEntries } from '../../../src/entry/public.ts'
+import { teamsOf, type Teams } from '../../../src/entry/teams.ts'
 import { bytesOf } from './app.ts'
 import { tokensIn, waitsForCopy, type Account, type Ledger, type Work } from './ledger.ts'
 import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
 import type { Page } from './page.ts'
-import { runErrand } from './work.ts'
+import { collections, entriesIn, rules, spotOfKey } from './teams/model.ts'
+import { runErrand, type StepName } from './work.ts'
 
 export class Screen {
   readonly page: Page
@@ -17,6 +19,8 @@ export class Screen {
   readonly tasks: Live<LiveEntries<{ title: string }>>
   /** Set while the document can be edited. */
   synced: SyncedDoc | undefined
+  /** Set on a day with teams. */
+  teams: Teams<typeof rules> | undefined
   readonly #ledger: Ledger
   #listed = ''
 
@@ -46,6 +50,7 @@ export class Screen {
         .live()
         .subscribe(() => undefined)
     this.tasks.subscribe(() => undefined)
+    if (page.device.world.scene.hasTeams) this.#showTeams()
     session.problems().subscribe(problems => this.#list(problems))
     session.sync().subscribe(state => {
       page.note(`says "${state}"`)
@@ -67,6 +72,10 @@ export class Screen {
     )
   }
 
+  run(errand: readonly StepName[]): void {
+    this.page.device.world.scene.watch(runErrand(this, errand))
+  }
+
   /** The user looks at the state. */
   look(): void {
     if (this.page.screen === this && this.session.sync().snapshot() === 'on the server')
@@ -76,17 +85,50 @@ export class Screen {
   /** The work that a problem stands for. A refused value has the edits before it too. */
   workOf(problem: SessionProblem): readonly Work[] {
     const tokens = bytesOf(problem).flatMap(tokensIn)
-    const isMeant = ({ kind, token, path, deletes, page, acceptedAtMs }: Work): boolean => {
+    const isMeant = ({
+      kind,
+      token,
+      path,
+      deletes,
+      page,
+      acceptedAtMs,
+      team,
+      place
+    }: Work): boolean => {
       if (problem.kind === 'file')
         return (
           path === problem.file.path && (deletes !== undefined) === (problem.file.kind === 'delete')
         )
       if (problem.kind !== 'document') return tokens.includes(token)
+      const spot = spotOfKey(problem.key)
+      if (team !== spot?.team || place?.split('~')[1] !== spot?.author) return false
       return kind === 'text' && page === this.page && acceptedAtMs === undefined
     }
     const atRisk = this.#ledger.all.filter(work => this.#ledger.isAtRisk(work))
     const meant = atRisk.filter(isMeant)
     return atRisk.filter(work => meant.some(each => each === work || waitsForCopy(work, each)))
+  }
+
+  /** The page follows the members and the lists of each team, as far as it may read them. */
+  #showTeams(): void {
+    const following = new Map<string, () => void>()
+    this.teams = teamsOf(this.session, rules)
+    this.teams.live().subscribe(({ teams }) => {
+      this.page.note(`shows the teams ${teams.map(({ id, role }) => `${id} ${role}`).join(', ')}`)
+      const wanted = new Map<string, () => Live<unknown>>()
+      for (const team of teams) {
+        wanted.set(team.id, team.members)
+        for (const name of collections.filter(each => team.can('read', each)))
+          wanted.set(team.id + name, () => entriesIn(this.session.peer, name, team.id).live())
+      }
+      for (const [name, stop] of following) if (!wanted.has(name) && following.delete(name)) stop()
+      for (const [name, open] of wanted)
+        if (!following.has(name))
+          following.set(
+            name,
+            open().subscribe(() => undefined)
+          )
+    })
   }
 
   #list(problems: readonly SessionProblem[]): void {

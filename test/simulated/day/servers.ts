@@ -1,33 +1,44 @@
 /** The servers, and the back ends that run the app's action. Each deploy starts the other of two. */
 import { z } from 'zod'
-import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
+import {
+  defineAction,
+  refuse,
+  type ActionDefinitions
+} from '../../../src/bindings/actions/definition.ts'
 import type { ActionServer } from '../../../src/bindings/actions/types.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
+import { endEarlierTickets } from '../../../src/store/operations/earlier-tickets.ts'
+import { markRestored } from '../../../src/support/restore-mark.ts'
 import { pause } from '../../../src/support/surroundings.ts'
 import { limitOf } from '../rules/storage-limit.ts'
 import type { Process } from '../rules/stage.ts'
 import type { Ledger } from './ledger.ts'
 import { entriesOf, marked, writeFirstEntries } from './model.ts'
 import type { Scene } from './scene.ts'
+import type { Rights } from './teams/rights.ts'
 
 export class Servers {
-  /** Called for each start of a back end, which is also the app server. */
-  onBackEnd: (process: Process) => void = () => undefined
+  /** Called for each start of a back end, which is also the app server. Gives further actions. */
+  onBackEnd: (process: Process) => ActionDefinitions = () => ({})
   /** True from a backup until it is put back. */
   isToBeRestored = false
   readonly #scene: Scene
   readonly #ledger: Ledger
+  readonly #rights: Rights
   readonly #actionServers = new Map<PeerId, ActionServer>()
   #servers: readonly PeerId[] = []
   #current: PeerId | undefined
   #spare: PeerId | undefined
   #isChanging = false
   #isFull = false
+  /** True while a backup is taken in, and no device is served. */
+  #isShut = false
 
-  constructor(scene: Scene, ledger: Ledger) {
+  constructor(scene: Scene, ledger: Ledger, rights: Rights) {
     this.#scene = scene
     this.#ledger = ledger
+    this.#rights = rights
   }
 
   /** The back end that takes requests now. */
@@ -44,12 +55,26 @@ export class Servers {
     return this.#isFull
   }
 
+  get count(): number {
+    return this.#servers.length
+  }
+
   get #all(): readonly PeerId[] {
     return [...this.#servers, ...this.#actionServers.keys()]
   }
 
   includes(peer: PeerId): boolean {
     return this.#all.includes(peer)
+  }
+
+  /** What the servers have on their disks. */
+  rows(): readonly (readonly [key: Uint8Array, value: Uint8Array])[] {
+    const { cluster } = this.#scene.stage
+    return this.#servers.flatMap(server =>
+      [...cluster.peer(server).storage.snapshot().values()].map(
+        ({ key, value }) => [key, value] as const
+      )
+    )
   }
 
   async start(count: number): Promise<void> {
@@ -91,6 +116,7 @@ export class Servers {
     const { cluster } = this.#scene.stage
     const copies = new Map(this.#all.map(peer => [peer, cluster.peer(peer).storage.snapshot()]))
     const rollBack = this.#ledger.backUp(({ kind }) => kind !== 'file')
+    const rollBackRights = this.#rights.backUp()
     return async downMs => {
       this.#isChanging = true
       for (const peer of this.#all) {
@@ -98,11 +124,35 @@ export class Servers {
         cluster.peer(peer).storage.restore(copies.get(peer) ?? new Map(), 'files')
       }
       rollBack()
+      rollBackRights()
       this.#ledger.restoredAtMs = this.#scene.nowMs
       await this.#wait(downMs)
+      if (this.#scene.hasTeams) await this.#takeIn()
       for (const peer of this.#all) if (peer !== this.#spare) cluster.start(peer)
       this.#isChanging = false
     }
+  }
+
+  /** What `startServer` does with a backup, on disks with room, before it serves a device. */
+  async #takeIn(): Promise<void> {
+    const { cluster } = this.#scene.stage
+    this.#isShut = true
+    for (const server of this.#servers) cluster.start(server)
+    for (const server of this.#servers)
+      for (let isDone = false; !isDone;) {
+        this.fill('nothing')
+        await this.#wait(100)
+        try {
+          await cluster.peer(server).run?.call(async peer => {
+            await markRestored(peer)
+            await endEarlierTickets(peer)
+          })
+          isDone = true
+        } catch (error) {
+          if (!isStoreError(error)) throw error
+        }
+      }
+    this.#isShut = false
   }
 
   #crash(peer: PeerId): void {
@@ -117,8 +167,8 @@ export class Servers {
   #addBackEnd(): PeerId {
     const { stage } = this.#scene
     const backEnd = stage.addBackEnd(process => {
-      this.#actionServers.set(process.name, stage.serve(process, { submit: this.#submit(process) }))
-      this.onBackEnd(process)
+      const actions = { submit: this.#submit(process), ...this.onBackEnd(process) }
+      this.#actionServers.set(process.name, stage.serve(process, actions))
     })
     this.#tellOfRefusals(backEnd)
     return backEnd
@@ -129,6 +179,7 @@ export class Servers {
     const { cluster } = this.#scene.stage
     const host = cluster.peer(server)
     host.admit = (peer, hello) => {
+      if (this.#isShut && !this.includes(peer)) return false
       const admission = host.run?.handlers?.admit(peer, hello)
       if (admission?.admit !== false) return admission !== undefined
       const refusal = { ...admission, by: 'other', isGuest: false } as const

@@ -8,7 +8,7 @@ import { runErrand } from './work.ts'
 export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promise<void> {
   const { page, session, account } = screen
   const { device } = page
-  const { scene, ledger, site } = device.world
+  const { scene, ledger, site, rights } = device.world
   const attempt: SignOut = { begunAtMs: scene.nowMs, wasCutOff: false, deletedAtMs: {} }
   const before = belongings(screen)
   const { cookie } = device
@@ -40,8 +40,11 @@ export async function signOut(screen: Screen, answer: 'cancel' | 'go on'): Promi
     return page.reloadLater(0)
   }
   const now = belongings(screen)
+  // A device drops the files that it has sent when its user loses their team.
+  const isDropped = ({ team, arrivedAtMs }: Work): boolean =>
+    team !== undefined && rights.wasStranger(team, account.user, arrivedAtMs ?? Infinity)
   const isUnwanted = (path: string): boolean =>
-    ledger.all.some(work => work.path === path && work.isGivenUp === true)
+    ledger.all.some(work => work.path === path && (work.isGivenUp === true || isDropped(work)))
   const lost = before.filter(each => !now.includes(each) && !isUnwanted(each))
   if (site.loggedOut.has(cookie)) lost.push('the login')
   if ((await runErrand(screen, ['photo', 'put'])) === 'ERR_CLOSED') lost.push('the means to save')

@@ -3,13 +3,19 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SessionHandler } from '../../../src/bindings/session/handler.ts'
-import { filesHandler, folderStorage } from '../../../src/entry/files-server.ts'
+import { filesHandler, folderStorage, type FilesHandler } from '../../../src/entry/files-server.ts'
 import { isStoreError, type TicketGrant } from '../../../src/entry/public.ts'
+import { serveTeams, type TeamServer } from '../../../src/entry/teams-server.ts'
+import type { Process } from '../rules/stage.ts'
 import { serveApp } from './app.ts'
+import type { World } from './device.ts'
 import type { Ledger, Work } from './ledger.ts'
 import { fileBytesMax, grantsWithout } from './model.ts'
 import type { Scene } from './scene.ts'
 import type { Servers } from './servers.ts'
+import { rules } from './teams/model.ts'
+import type { Rights } from './teams/rights.ts'
+import type { Traffic } from './teams/traffic.ts'
 
 export interface Login {
   readonly user: string
@@ -39,27 +45,52 @@ export class Site {
   readonly withheld = new Map<string, readonly string[]>()
   /** The peers whose only tickets a restore has taken from the handler's list. `renew` misses them. */
   readonly unlistedPeers = new Set<string>()
+  /** When the files were last restored without the servers. */
+  restoredAloneAtMs = -1
   readonly #listedAtMs = new Map<string, number>()
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #servers: Servers
+  readonly #rights: Rights
+  readonly #traffic: Traffic
   readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
   readonly #uploads = join(this.#folder, 'uploads')
   readonly #apps = new WeakMap<object, SessionHandler>()
+  readonly #teams = new WeakMap<object, TeamServer<typeof rules>>()
+  readonly #fileLogins = new WeakMap<Request, ReturnType<SessionHandler['login']>>()
   readonly #deletedPaths = new Set<string>()
   readonly #renewedAtMs = new Map<string, number>()
   readonly #guard: () => Response | undefined
-  #files: (request: Request) => Promise<Response>
+  #files: FilesHandler
 
-  constructor(scene: Scene, ledger: Ledger, servers: Servers) {
+  constructor({
+    scene,
+    ledger,
+    servers,
+    rights,
+    traffic
+  }: Omit<World, 'site' | 'devices' | 'links'>) {
+    this.#rights = rights
+    this.#traffic = traffic
     this.#scene = scene
     this.#ledger = ledger
     this.#servers = servers
     this.#guard = scene.pick(guards)
     mkdirSync(this.#uploads)
     this.#files = this.#filesHandler()
-    servers.onBackEnd = process =>
-      void this.#apps.set(process, serveApp(process.peer, scene.stage.cluster, this.#loginOf))
+    servers.onBackEnd = process => {
+      const app = serveApp(process.peer, scene.stage.cluster, request =>
+        this.#loginOf(request, process)
+      )
+      this.#apps.set(process, app)
+      return scene.hasTeams ? this.#serveTeams(process, app).actions : {}
+    }
+  }
+
+  /** The teams of the back end that takes requests now. */
+  get teams(): TeamServer<typeof rules> | undefined {
+    const { backEnd } = this.#servers
+    return backEnd && this.#teams.get(backEnd)
   }
 
   get #app(): SessionHandler | undefined {
@@ -72,9 +103,17 @@ export class Site {
     if (app === undefined) return new Response('Bad gateway', { status: 502 })
     const { pathname, search } = new URL(request.url)
     if (pathname === '/logout') return this.#logOut(request)
-    const guarded = this.#loginOf(request) === undefined ? this.#guard() : undefined
+    const [user, askedAtMs] = [this.#userOf(request), this.#scene.nowMs]
+    const guarded = user === undefined ? this.#guard() : undefined
     if (guarded !== undefined) return guarded
     if (!pathname.startsWith('/files/')) return this.#noteTicket(pathname, await app(request))
+    // A login with teams asks the servers, which stand still while the handler works on its folder.
+    if (this.#scene.hasTeams) {
+      const login = app.login(request)
+      this.#fileLogins.set(request, login)
+      await login.catch(() => undefined)
+      if (app !== this.#app) return new Response('Bad gateway', { status: 502 })
+    }
     const answer = async (): Promise<readonly [Response, ArrayBuffer]> => {
       const response = await this.#files(request)
       return [response, await response.arrayBuffer()]
@@ -82,6 +121,7 @@ export class Site {
     const [response, body] = await this.#scene.outside(answer, act => act())
     if (request.method === 'DELETE' && search === '' && response.ok)
       this.#deletedPaths.add(pathname)
+    if (user !== undefined) this.#traffic.answered(user, request, response, askedAtMs)
     this.noteArrivals()
     return new Response(body.byteLength === 0 ? null : body, response)
   }
@@ -143,11 +183,44 @@ export class Site {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  readonly #loginOf = ({ headers }: Request): Login | undefined => {
-    const user = this.logins.get(headers.get('cookie') ?? '')
-    return user === undefined
-      ? undefined
-      : { user, grants: grantsWithout(this.withheld.get(user) ?? []) }
+  #userOf({ headers }: Request): string | undefined {
+    return this.logins.get(headers.get('cookie') ?? '')
+  }
+
+  async #loginOf(request: Request, process: Process): Promise<Login | undefined> {
+    const [user, teams] = [this.#userOf(request), this.#teams.get(process)]
+    if (user === undefined) return undefined
+    const own = grantsWithout(this.withheld.get(user) ?? [])
+    if (teams === undefined) return { user, grants: own }
+    const gives = this.#rights.asksGeneration(user)
+    const grants = await teams.grantsOf(user, own)
+    // The grants for founding end in the middle of a team's id.
+    const [, generation = ''] = /"@team:\w{19}(\w+)\\\\"/.exec(JSON.stringify(grants)) ?? []
+    if (generation === '') this.#scene.count('team event: a login without grants for founding')
+    else gives(Number.parseInt(generation, 36))
+    return { user, grants }
+  }
+
+  #serveTeams(process: Process, { renew }: SessionHandler): TeamServer<typeof rules> {
+    const scene = this.#scene
+    const teams = serveTeams(process.peer, rules, {
+      renew,
+      files: {
+        deleteGroup: async (group, options) =>
+          process.isOver() ||
+          scene.outside(
+            () => this.#files.deleteGroup(group, options),
+            act => act()
+          )
+      },
+      onError: error => {
+        if (process.isOver()) teams.stop()
+        else if (isStoreError(error)) scene.count(`failed erasing: ${error.code}`)
+        else scene.found('BROKE', `erasing: ${String(error)}`)
+      }
+    })
+    this.#teams.set(process, teams)
+    return teams
   }
 
   #noteTicket(pathname: string, response: Response): Response {
@@ -165,12 +238,13 @@ export class Site {
     return new Response(null, { status: 204 })
   }
 
-  #filesHandler(): (request: Request) => Promise<Response> {
+  #filesHandler(): FilesHandler {
     return filesHandler({
       path: '/files',
       storage: folderStorage(this.#uploads),
       fileBytesMax,
-      login: request => this.#app?.login(request),
+      mayDelete: this.#scene.hasTeams ? 'writers' : 'owner',
+      login: request => this.#fileLogins.get(request) ?? this.#app?.login(request),
       onError: error => this.#scene.found('BROKE', `the handler for files: ${String(error)}`)
     })
   }

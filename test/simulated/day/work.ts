@@ -4,6 +4,8 @@ import { fileSteps } from './file-steps.ts'
 import { entriesOf, marked } from './model.ts'
 import type { Screen } from './screen.ts'
 import { begin, taken, type Step } from './step.ts'
+import { spotOfKey } from './teams/model.ts'
+import { teamSteps } from './teams/steps.ts'
 import { retitle } from './typing.ts'
 
 const steps = {
@@ -44,6 +46,7 @@ const steps = {
 
   retitle,
   ...fileSteps,
+  ...teamSteps,
 
   submit: screen => send(screen, true),
   /** An action that waits for no file. */
@@ -62,7 +65,8 @@ const steps = {
     if (decision === 'discard') for (const work of works) work.isGivenUp = true
     if (decision === 'discard' && problem.kind === 'file' && problem.file.kind !== 'delete')
       ledger.discardedPaths.add(problem.file.path)
-    if (decision === 'discard' && problem.kind === 'document') screen.synced = undefined
+    if (decision === 'discard' && problem.kind === 'document' && !spotOfKey(problem.key))
+      screen.synced = undefined
     await taken(screen, [], problem[decision]())
   }
 } satisfies Record<string, Step>

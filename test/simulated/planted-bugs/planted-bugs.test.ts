@@ -66,7 +66,7 @@ describe('the list of planted bugs', () => {
 
   test.each(Object.keys(dayChecks))("the day's check %s has a bug that it must find", check => {
     const bugs = plantedBugs.filter(bug => bug.check === check && bug.day === true)
-    expect(bugs, 'add one to day-bugs.ts').not.toEqual([])
+    expect(bugs, 'add one to day-bugs.ts or team-bugs.ts').not.toEqual([])
   })
 
   test.each([ringExcuses, excuses, ruleExcuses].flatMap(table => Object.values(table)))(

@@ -17,6 +17,7 @@ import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
+import { teamBugs } from './team-bugs.ts'
 import { textBugs } from './text-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
@@ -37,6 +38,8 @@ export interface PlantedBug {
   readonly tabs?: boolean
   /** True for a bug that the day in the life finds (`test/simulated/day`). */
   readonly day?: boolean
+  /** True if only a day with teams finds it. */
+  readonly teams?: boolean
   /** True for a bug that the runs with rules find (`test/simulated/rules`). */
   readonly rules?: boolean
   /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
@@ -55,6 +58,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...accessBugs,
   ...deviceBugs,
   ...dayBugs,
+  ...teamBugs,
   ...editBugs,
   ...excuseBugs,
   ...presenceBugs,

@@ -1,0 +1,54 @@
+/** What few days reach of teams. */
+import { expect, onTestFinished, test } from 'vitest'
+import { serveTeams } from '../../../src/entry/teams-server.ts'
+import { markRestored } from '../../../src/support/restore-mark.ts'
+import { ada } from '../../setup/cast.ts'
+import { inRealm, installRealms } from '../day/realm.ts'
+import { Scene } from '../day/scene.ts'
+import { rules } from '../day/teams/model.ts'
+import { limitOf } from '../rules/storage-limit.ts'
+import { guardedCluster } from '../scenarios/authority.ts'
+
+test('after a restore, a user logs in to a full server, and has her teams', async () => {
+  const cluster = await guardedCluster(1)
+  const prefixes = await cluster.ask(ada, async peer => {
+    const teams = serveTeams(peer, rules, { renew: async () => undefined })
+    try {
+      await teams.found('ann', 'The office', { id: 'office' })
+      await markRestored(peer)
+      const { storage } = cluster.peer(ada)
+      storage.limit = limitOf(storage, 1)
+      return (await teams.grantsOf('ann')).map(({ prefix }) => prefix)
+    } finally {
+      teams.stop()
+    }
+  })
+  expect(prefixes).toEqual(['@teams-of:ann', '@team:office', 'notes:office', 'plans:office'])
+})
+
+test("a back end's call that is cut off is finished, although nobody repeats it", async () => {
+  const scene = new Scene(0, false)
+  onTestFinished(installRealms())
+  await inRealm(scene.realm, async () => {
+    const { cluster } = scene.stage
+    const [server = ada] = await scene.stage.addServers(1)
+    await cluster.ask(server, async peer => {
+      const renew = async (user: string): Promise<void> => {
+        if (user === 'bob') throw new Error('killed')
+      }
+      const killed = serveTeams(peer, rules, { renew })
+      await killed.found('ann', 'The office', { id: 'office' })
+      await expect(killed.add('office', 'bob', 'member')).rejects.toThrow('killed')
+      await expect(killed.remove('office', 'bob')).rejects.toThrow('killed')
+      killed.stop()
+    })
+    const next = await cluster.ask(server, async peer =>
+      serveTeams(peer, rules, { renew: async () => undefined })
+    )
+    const roleOfBob = () => cluster.ask(server, () => next.roleOf('office', 'bob'))
+    expect(await roleOfBob()).toBe('member')
+    await scene.pass(30_000)
+    expect(await roleOfBob()).toBeUndefined()
+    next.stop()
+  })
+})
