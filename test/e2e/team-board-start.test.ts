@@ -28,8 +28,13 @@ test('the sample board is written once, though the ring is not there yet and an 
   const join = edge.status().addresses
   edge.cutNetwork(true)
   await using app = await createPeer({ ...server, weight: 0, listen: [], join, timeoutMs: 1000 })
-  // The first write is a step of founding the board. It is stored, and its answer never leaves.
-  edge.addEventListener('key:changed', () => edge.cutNetwork(true), { once: true })
+  // The first write of the board's roster is stored, and its answer never leaves.
+  let isLost = false
+  edge.addEventListener('key:changed', ({ detail }) => {
+    if (isLost || !new TextDecoder().decode(detail.key).startsWith('@teams:roster:')) return
+    isLost = true
+    edge.cutNetwork(true)
+  })
 
   const told: string[] = []
   const bringBack = (line: string): void => {
