@@ -30,6 +30,8 @@ type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
 
 export class Review {
   readonly #parts: Reviewing
+  /** Sent files that the handler would not answer for. Later uploads hide them from the search. */
+  readonly #unanswered = new Set<string>()
   #attemptsLeft = 0
   #woken: AbortController | undefined
 
@@ -47,7 +49,7 @@ export class Review {
 
   /** Resolves to false if the handler could not be asked. */
   once(): Promise<boolean> {
-    return Promise.all([this.#findGranted(), this.findLost()]).then(
+    return Promise.all([this.#findGranted(), this.findLost().then(() => this.#askAgain())]).then(
       () => true,
       () => false
     )
@@ -63,6 +65,13 @@ export class Review {
   /** For a sign-out, which must not rely on the order in which a backup has copied the files. */
   async findAllLost(): Promise<void> {
     await this.#checkAll(await this.#recent(), askedAtOnce)
+  }
+
+  /** After a restore, a team's grant may come back only when its founding has run again. */
+  async #askAgain(): Promise<void> {
+    if (this.#unanswered.size === 0) return
+    const rows = (await this.#recent()).filter(({ path }) => this.#unanswered.has(path))
+    await this.#checkAll(rows, 1)
   }
 
   async #run(): Promise<void> {
@@ -89,6 +98,8 @@ export class Review {
     const ask = async (): Promise<void> => {
       for (const row of rows) {
         const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
+        if (finding === 'no grant') this.#unanswered.add(row.path)
+        else this.#unanswered.delete(row.path)
         if (finding === last && row.isUndated !== true) return
         if (finding === 'missing' && isDelete(row)) lostDeletes.push(row)
         else if (finding === 'missing') await this.#sendAgain(row)

@@ -22,6 +22,10 @@ test.each(Array.from({ length: sample(4) }, (_, index) => index + firstSeedWithT
   }
 )
 
+test('a file that a restore has lost is sent again, though its grant comes back only later', async () => {
+  expect((await runDay(9_400_258)).problems).toEqual([])
+})
+
 test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
   expect(first.problems).toEqual([])
