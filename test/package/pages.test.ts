@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
 import { errorCodes } from '../../src/core/errors.ts'
 import { llmsIndex } from '../../web/site/llms.ts'
-import { sidebar } from '../../web/site/sidebar.ts'
+import { floors, pagesOf } from '../../web/site/sidebar.ts'
 import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
 import { pages } from '../setup/readme-blocks.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
@@ -82,29 +82,56 @@ describe('links', () => {
     ).toEqual([])
   })
 
-  test('README.md links to every page in docs/, and these link to the calls and the pages beside the code', () => {
-    const near = linksOf('README.md').map(({ to }) => to)
-    const far = pages
-      .filter(page => near.includes(page))
-      .flatMap(page => linksOf(page).map(({ to }) => to))
-    const isFar = (page: string): boolean => /^(src|docs\/reference\/calls)\//.test(page)
-    expect(pages.filter(page => !(isFar(page) ? far : near).includes(page))).toEqual(['README.md'])
+  const targetsOf = (page: string): readonly string[] => linksOf(page).map(({ to }) => to)
+
+  test.each(floors)(
+    'README.md links to the index of "$title", and the index to its pages',
+    floor => {
+      expect(targetsOf('README.md')).toContain(floor.index)
+      const linked = [
+        floor.index,
+        ...targetsOf(floor.index),
+        ...targetsOf('docs/reference/calls.md').filter(page => page.includes('/calls/'))
+      ]
+      expect(
+        pagesOf(floor).filter(([, page]) => !linked.includes(page)),
+        `add a line to ${floor.index}`
+      ).toEqual([])
+    }
+  )
+
+  test('README.md leaves most pages to those indexes', () => {
+    expect(new Set(targetsOf('README.md')).size).toBeLessThanOrEqual(20)
+  })
+
+  test('the manual links to every page beside the code', () => {
+    const linked = pages.filter(page => !page.startsWith('src/')).flatMap(targetsOf)
+    expect(pages.filter(page => page.startsWith('src/') && !linked.includes(page))).toEqual([])
   })
 
   test.each([
-    ['the tutorial', 'Tutorial', /^# Tutorial/],
-    ['what a ticket is', 'Concepts', /\*\*ticket\*\*/],
-    ['what ERR_NOT_KNOWN_YET means', 'Errors', /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m],
-    ['how many grants a ticket holds', 'Limits', /^\| `grantsMax` \| [\d,]+ \|/m],
-    ['how to replace a dead server', 'Recovery', /^## Replacing a dead server/m],
-    ['how fast it is', 'Performance', /^\| put \| 128 \| \d/m],
-    ['where a new test goes', 'Contributing', /^## Where a new test goes/m]
-  ])('a newcomer finds %s by the link "%s" in README.md', (_question, label, answer) => {
-    const [page = 'no such link'] = matchesIn(
-      readText('README.md'),
-      new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g')
-    )
-    expect(readText(page)).toMatch(answer)
+    ['the tutorial', ['Tutorial'], /^# Tutorial/],
+    ['what a team is', ['Concepts'], /\*\*team\*\*/],
+    ['what a ticket is', ['The parts below'], /\*\*ticket\*\*/],
+    [
+      'what ERR_NOT_KNOWN_YET means',
+      ['Reference', 'Errors'],
+      /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m
+    ],
+    ['how many grants a ticket holds', ['Reference', 'Limits'], /^\| `grantsMax` \| [\d,]+ \|/m],
+    [
+      'how to replace a dead server',
+      ['Running it', 'Backups and recovery'],
+      /^## Replacing a dead server/m
+    ],
+    ['how fast it is', ['Performance'], /^\| put \| 128 \| \d/m],
+    ['where a new test goes', ['The parts below', 'Contributing'], /^## Where a new test goes/m]
+  ])('a newcomer finds %s from README.md by the links %j', (_question, labels, answer) => {
+    const found = labels.reduce((page, label) => {
+      const link = new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g')
+      return join(dirname(page), matchesIn(readText(page), link)[0] ?? 'no such link')
+    }, 'README.md')
+    expect(readText(found)).toMatch(answer)
   })
 
   test('every page that the sources name exists', () => {
@@ -117,7 +144,7 @@ describe('links', () => {
 
 describe('the site', () => {
   test('has every page of the manual in its sidebar, once', () => {
-    const listed = Object.values(sidebar).flatMap(section => section.map(([, path]) => path))
+    const listed = ['README.md', ...floors.flatMap(pagesOf).map(([, path]) => path)]
     expect(listed.toSorted(), 'correct web/site/sidebar.ts').toEqual(
       pages.filter(page => !page.startsWith('src/')).toSorted()
     )

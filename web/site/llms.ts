@@ -1,16 +1,18 @@
 /** The manual's index for coding assistants, in the format of https://llmstxt.org. */
 import { relative } from 'node:path/posix'
-import { sidebar } from './sidebar.ts'
+import { floors, pagesOf } from './sidebar.ts'
 
 /** The text of an `llms.txt` that lies in `folder`. `read` gives the text of a page. */
 export function llmsIndex(folder: string, read: (path: string) => string): string {
-  const sections = Object.entries(sidebar).map(([title, pages]) => {
-    const lines = pages.map(
-      ([label, path]) => `- [${label}](${relative(folder, path)}): ${firstSentenceOf(read(path))}`
-    )
-    return `## ${title}\n\n${lines.join('\n')}`
-  })
-  return `${['# dynamesh', `> ${openingOf(read('README.md'))}`, ...sections].join('\n\n')}\n`
+  const line = ([label, path]: readonly [string, string]): string =>
+    `- [${label}](${relative(folder, path)}): ${firstSentenceOf(read(path))}`
+  const parts = [
+    '# dynamesh',
+    `> ${openingOf(read('README.md'))}`,
+    `The [README](${relative(folder, 'README.md')}) shows a whole app. Most apps need only the first two sections below.`,
+    ...floors.map(floor => `## ${floor.title}\n\n${pagesOf(floor).map(line).join('\n')}`)
+  ]
+  return `${parts.join('\n\n')}\n`
 }
 
 /** A page's first paragraph of prose, on one line and without links. */

@@ -7,11 +7,11 @@ import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { defineConfig, type MarkdownRenderer } from 'vitepress'
 import { llmsIndex } from '../llms.ts'
-import { sidebar } from '../sidebar.ts'
+import { floors, pagesOf } from '../sidebar.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
-const linkTo = (path: string): string => (path === 'README.md' ? '/' : `/${path}`)
+const linkTo = (path: string): string => `/${path}`
 
 export default defineConfig({
   title: 'dynamesh',
@@ -38,10 +38,26 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
-    sidebar: Object.entries(sidebar).map(([text, pages]) => ({
-      text,
-      items: pages.map(([label, path]) => ({ text: label, link: linkTo(path) }))
-    }))
+    nav: floors.map(floor => ({
+      text: floor.title,
+      link: linkTo(floor.index),
+      activeMatch: `^/(${pagesOf(floor)
+        .map(([, path]) => path.replace(/\.md$/, ''))
+        .join('|')})$`
+    })),
+    // A floor opens when the reader is on one of its pages.
+    sidebar: [
+      { text: 'Overview', link: '/' },
+      ...floors.map(({ title, index, sections }) => ({
+        text: title,
+        link: linkTo(index),
+        collapsed: true,
+        items: Object.entries(sections).map(([text, pages]) => ({
+          text,
+          items: pages.map(([label, path]) => ({ text: label, link: linkTo(path) }))
+        }))
+      }))
+    ]
   },
   buildEnd: ({ outDir }) => {
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
