@@ -15,8 +15,10 @@ import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
 import { getAs } from '../setup/page-requests.ts'
 import { projectFolder } from '../setup/project.ts'
+import { installed } from '../setup/s3-server.ts'
 import { long } from '../setup/sample.ts'
 import { deployFile, poll } from '../setup/scrape.ts'
+import { behindProxy, expectCompressedScripts } from '../setup/sent-scripts.ts'
 import { TaskWindow } from '../setup/task-window.ts'
 
 const starter = await BuiltStarter.copy()
@@ -97,6 +99,26 @@ test('a stranger signs up by keyboard, and is shown by name', async () => {
   expect(ada.complaints).toEqual([])
   for (const file of ['accounts.db', 'accounts.secret'])
     expect(statSync(join(app, 'volume', file)).mode & 0o077).toBe(0)
+})
+
+test('scripts are sent as the build has compressed them, and the service worker keeps each once', async () => {
+  await expectCompressedScripts(app, { url })
+  const kept = await ada.page.evaluate(async () => {
+    const cache = await caches.open(String(await caches.keys()))
+    return (await cache.keys()).map(request => new URL(request.url).pathname.slice(1))
+  })
+  const built = globSync('**/*.*', { cwd: join(app, 'dist'), exclude: ['service-worker.js'] })
+  expect(kept.toSorted()).toEqual(built.toSorted())
+})
+
+test.for([
+  ['app/nginx.conf', 'nginx'],
+  ['app/Caddyfile', 'caddy'],
+  ['nginx.conf', 'nginx'],
+  ['Caddyfile', 'caddy']
+] as const)('%s passes the compressed scripts on', long, async ([file, program], { skip }) => {
+  skip(installed(program) === undefined, `${program} is not on the PATH`)
+  await expectCompressedScripts(app, await behindProxy(file, url))
 })
 
 test('requests for the server go past the service worker, so they hold up no new version', async () => {
@@ -257,6 +279,8 @@ test('SIGTERM lets an action end, and the login outlasts the process', async () 
 test('the service worker of 0.4.0 hands over, and leaves no cache', async () => {
   const file = join(app, 'dist/service-worker.js')
   const workbox = readFileSync(file)
+  for (const encoding of ['br', 'gzip'])
+    rmSync(join(app, 'dist-server', encoding, 'service-worker.js'))
   const released = execFileSync('git', ['show', 'a7f23a86:web/starter/page/service-worker.ts'], {
     cwd: projectFolder,
     encoding: 'utf8'

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { nodejsListener, type HttpLogin } from 'dynamesh/http'
 import { renderedEntries, renderedEntry } from 'dynamesh/rendered'
-import express, { Router } from 'express'
+import express, { Router, type Handler } from 'express'
 import { accountOf, namesOf, shownTeam, takersOf, tasksOf } from '../model.ts'
 import type * as Built from '../page/render.tsx'
 import type { Mesh } from './rules.ts'
@@ -39,5 +39,19 @@ export async function builtPage(mesh: Mesh) {
     // The empty page reads its rows by itself, or leads to the login.
     return new Response(html ?? empty, { headers })
   }
-  return Router().get('/', nodejsListener(answer)).use(express.static('dist'))
+  return Router()
+    .get('/', nodejsListener(answer))
+    .use(compressed('br'), compressed('gzip'), express.static('dist'))
+}
+
+/** Sends the copy of a file that the build has compressed, if the browser takes it. */
+function compressed(encoding: string): Handler {
+  const copies = express.static(`dist-server/${encoding}`, {
+    setHeaders: response => response.setHeader('content-encoding', encoding)
+  })
+  return (request, response, next) => {
+    response.vary('accept-encoding')
+    if (request.acceptsEncodings(encoding)) copies(request, response, next)
+    else next()
+  }
 }
