@@ -1,5 +1,5 @@
 /** Follows `docs/guides/sessions.md`: its app runs with Better Auth, in Chromium, in two tabs. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright'
@@ -7,12 +7,13 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
+import { linkPackages } from '../setup/linked-app.ts'
 import { getAs } from '../setup/page-requests.ts'
-import { projectFolder } from '../setup/project.ts'
 import { poll } from '../setup/scrape.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dynamesh-sessions-'))
-const [site, tcp, ws] = await freePorts('127.0.0.1', 3)
+const [site] = await freePorts('127.0.0.1', 1)
+const appServer = /\/(api|mesh)\//
 const url = `http://localhost:${site}`
 let server: Shell | undefined
 let browser: Browser
@@ -34,28 +35,14 @@ async function note(page: Page, text: string): Promise<void> {
   await page.getByLabel('New note').press('Enter')
 }
 
-/** The app as `npm install` would leave it, with the packages of this checkout. */
-function install(): void {
-  const [from, to] = [join(projectFolder, 'node_modules'), join(folder, 'node_modules')]
-  mkdirSync(join(to, '.bin'), { recursive: true })
-  for (const name of readdirSync(from).filter(each => !each.startsWith('.')))
-    symlinkSync(join(from, name), join(to, name))
-  symlinkSync(projectFolder, join(to, 'dynamesh'))
-  symlinkSync(join(from, 'vite/bin/vite.js'), join(to, '.bin/vite'))
-  const command = `#!/bin/sh\nexec node "${join(projectFolder, 'dist/cli/main.js')}" "$@"\n`
-  writeFileSync(join(to, '.bin/dynamesh'), command, { mode: 0o755 })
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-}
-
 beforeAll(async () => {
-  install()
+  linkPackages(folder)
   let commands = ''
-  for (const { file, text } of stepsOf('docs/guides/sessions.md')) {
-    const withPorts = text
-      .replace('dynamesh start', `dynamesh start --port ${tcp} --ws-port ${ws}`)
-      .replace(/\b(3000|4302)\b/g, port => String(port === '3000' ? site : ws))
-    if (file === '') commands = withPorts
-    else writeFileSync(join(folder, file), withPorts)
+  const pages = ['docs/guides/sessions.md', 'docs/guides/backups-and-sign-out.md']
+  for (const { file, text } of pages.flatMap(stepsOf)) {
+    const withPort = text.replaceAll('3000', String(site))
+    if (file === '') commands = withPort
+    else writeFileSync(join(folder, file), withPort)
   }
   const started = (server = new Shell(folder, commands))
   await poll('the app server', () => started.hasPrinted(`Open ${url}`), 300_000)
@@ -85,7 +72,7 @@ test('a login in one tab opens the app in both', async () => {
 })
 
 test('without the app server, the app opens as the last user', async () => {
-  await first.route('**/api/**', route => route.fulfill({ body: '<h1>Hotel login</h1>' }))
+  await first.route(appServer, route => route.fulfill({ body: '<h1>Hotel login</h1>' }))
   await first.reload()
   await sees(first, 'See the doctor')
   await first.unrouteAll()
@@ -95,7 +82,7 @@ test('a login that has ended shuts all tabs, also when the app server is away ag
   await first.context().clearCookies()
   await first.reload()
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
-  await first.route('**/api/**', route => route.abort())
+  await first.route(appServer, route => route.abort())
   await first.reload()
   await first.getByLabel('Email').waitFor()
   await first.unrouteAll()
@@ -110,7 +97,7 @@ test('another user sees other notes, and a sign-out deletes only the data of tha
   expect(await first.getByText('See the doctor').count()).toBe(0)
   await second.getByRole('button', { name: 'Sign out' }).click()
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
-  await expect.poll(async () => (await getAs(first, `${url}/api/mesh`)).status()).toBe(401)
+  await expect.poll(async () => (await getAs(first, `${url}/mesh/session`)).status()).toBe(401)
   expect(await databases()).toBe(ofAda)
   await logIn('ada')
   await sees(second, 'See the doctor')
@@ -124,5 +111,5 @@ test('a sign-out whose logOut fails keeps the app shut, until it has succeeded',
   for (const page of [first, second]) await sees(page, 'Signed out.')
   await first.context().unrouteAll()
   for (const page of [first, second]) await page.getByLabel('Email').waitFor()
-  expect((await getAs(first, `${url}/api/mesh`)).status()).toBe(401)
+  expect((await getAs(first, `${url}/mesh/session`)).status()).toBe(401)
 })

@@ -1,4 +1,4 @@
-/** README's first browser code, with `tabs: 'each'`, in several tabs of one browser. */
+/** The page of `docs/guides/peers.md`, with `tabs: 'each'`, in several tabs of one browser. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -48,7 +48,7 @@ afterAll(async () => {
 })
 
 /**
- * Bundles the code of the README as its reader would, with the library's sources instead of an
+ * Bundles the code of the guide as its reader would, with the library's sources instead of an
  * installed package.
  */
 async function servePage(root: string): Promise<PreviewServer> {

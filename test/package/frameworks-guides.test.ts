@@ -28,18 +28,18 @@ test('each component shows what another user writes, and passes its own edits on
   const blocks = readmeBlocks()
     .filter(
       ({ page, file }) =>
-        guides.includes(page) || ['test-setup.js', 'teams-page.jsx'].includes(file)
+        guides.includes(page) || ['test-setup.js', 'model.js', 'teams-page.jsx'].includes(file)
     )
     .map(({ file, text }) => ({
       file,
-      // jsdom has neither IndexedDB nor a network, so the peer is a device of a test cluster.
-      text: text.replace(/await createPeer\(\{[^}]*\}\)/, 'globalThis.device')
+      // jsdom has neither IndexedDB nor a network, so a user of a test app is the session.
+      text: text.replace('await openSession()', 'globalThis.session')
     }))
   expectAppTestsPass([
     ...blocks,
     { file: 'vitest.config.js', text: config },
     { file: 'frameworks.test.jsx', text: readText('test/package/frameworks-guides.jsx') },
-    { file: 'model.js', text: teamsModel() },
+    { file: 'expense-model.js', text: teamsModel() },
     { file: 'teams.test.jsx', text: readText('test/package/teams-guide.jsx') }
   ])
 })

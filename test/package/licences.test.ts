@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { licencesOfModules } from '../../src/build-licences.mts'
 import { readText } from '../setup/project.ts'
 
-const manual = readText('docs/guides/installing.md')
+const manual = readText('docs/design/dependencies.md')
 const apacheTerms = 'TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION'
 
 test.each([
@@ -40,8 +40,8 @@ test('the demo page has the licences of its bundles, and the manual has their ve
   const bundled = [...licences.matchAll(/^Package: (\S+ \S+)/gm)].map(
     ([, nameAndVersion]) => nameAndVersion
   )
-  const listed = /### In the demo page[^]*?```text\n([^]*?)\n```/.exec(manual)?.[1]?.split(/,\s+/)
-  expect(listed, `docs/guides/installing.md must list: ${bundled.join(', ')}`).toEqual(bundled)
+  const listed = /## In the demo page[^]*?```text\n([^]*?)\n```/.exec(manual)?.[1]?.split(/,\s+/)
+  expect(listed, `docs/design/dependencies.md must list: ${bundled.join(', ')}`).toEqual(bundled)
 })
 
 test('the build fails on a bundled package whose licence it cannot find', () => {

@@ -510,7 +510,7 @@ describe('a service manager', () => {
   )
 })
 
-describe('the browser code of the README', () => {
+describe('the page of the guide on a peer by itself', () => {
   let browser: Browser
   let server: PreviewServer
   let edge: ChildProcess | undefined
@@ -609,7 +609,7 @@ describe('the browser code of the README', () => {
   })
 
   /**
-   * Runs the installed command line as the README says, and returns a WebSocket address that it
+   * Runs the installed command line as the guide says, and returns a WebSocket address that it
    * printed.
    */
   async function startEdge(

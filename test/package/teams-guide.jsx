@@ -4,7 +4,7 @@ import { useTeams } from 'dynamesh/teams/react'
 import { testApp } from 'dynamesh/testing'
 import { renderToString } from 'react-dom/server'
 import { afterAll, expect, test } from 'vitest'
-import { rules } from './model.js'
+import { rules } from './expense-model.js'
 import { Teams } from './teams-page.jsx'
 
 const app = await testApp({ teams: rules })

@@ -16,6 +16,7 @@ export const secondTier: readonly string[] = [
   'test/e2e/day.test.ts',
   'test/e2e/page-words.test.ts',
   'test/e2e/page.test.ts',
+  'test/e2e/readme-app.test.ts',
   'test/e2e/real-input.test.ts',
   'test/e2e/rendered.test.ts',
   'test/e2e/site.test.ts',

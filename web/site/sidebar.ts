@@ -19,6 +19,7 @@ export const building: Floor = {
     Start: [
       ['Tutorial', 'docs/tutorial.md'],
       ['Concepts', 'docs/concepts.md'],
+      ['From Firestore, Supabase or Convex', 'docs/coming-from.md'],
       ['Installing', 'docs/guides/installing.md']
     ],
     Data: [
@@ -64,6 +65,7 @@ const running: Floor = {
   sections: {
     'One machine': [
       ['Going to production', 'docs/going-to-production.md'],
+      ['The folder of an app', 'docs/operating/data-folder.md'],
       ['Browsing data', 'docs/guides/browsing.md'],
       ['Mending, undoing and moving data', 'docs/operating/mending-data.md'],
       ['Erasing a user', 'docs/operating/erasing-a-user.md'],
@@ -88,9 +90,11 @@ const below: Floor = {
   index: 'docs/parts-below.md',
   sections: {
     'Peers, keys and tickets': [
+      ['A peer by itself', 'docs/guides/peers.md'],
       ['Keys and lists', 'docs/guides/keys-and-lists.md'],
       ['Users and tickets', 'docs/guides/users-and-tickets.md'],
       ['Sharing and quotas', 'docs/guides/sharing.md'],
+      ['A back end from its parts', 'docs/guides/own-back-end.md'],
       ['Tabs and workers', 'docs/guides/tabs.md'],
       ['Following changes', 'docs/guides/changes.md'],
       ['HTTP', 'docs/guides/http.md'],
@@ -106,6 +110,7 @@ const below: Floor = {
       ['The Dynamo paper', 'docs/design/dynamo-paper.md'],
       ['Architecture', 'docs/design/architecture.md'],
       ['Stored formats', 'docs/design/stored-formats.md'],
+      ['Dependencies', 'docs/design/dependencies.md'],
       ['Contributing', 'docs/contributing.md']
     ]
   }

@@ -183,7 +183,7 @@ function compiled(file: string): string {
   })
 }
 
-/** What a newcomer does: install, run the first program of the README, and start the demo. */
+/** What a newcomer does: install, run a first program, and start the demo. */
 async function firstSteps(folder: string, install: readonly string[]): Promise<void> {
   await succeed(folder, install)
   const found = (name: string): readonly string[] =>

@@ -14,7 +14,7 @@ const ownFiles = {
     event.locals.user = id && { id }
     return resolve(event)
   }`,
-  'src/lib/server/users.js': `export const grantsOf = () => [{ prefix: 'chores', read: true, write: true }]`,
+  'src/lib/model.js': `export const rules = { roles: { admin: { members: 'manage' } }, public: { chores: 'write' } }`,
   'src/routes/count/+server.js': `import { counter } from 'dynamesh'
     import { mesh } from '../../lib/server/mesh.js'
     export const GET = async () =>

@@ -1,4 +1,4 @@
-/** The guide's lines for Express, Hono and Fastify, each with a device that edits and uploads. */
+/** The guide's lines for `node:http`, Express, Hono and Fastify, each with a device that edits and uploads. */
 import { once } from 'node:events'
 import { symlink, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
@@ -12,12 +12,17 @@ import { projectFolder } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { addOne, backEnd, browserAt, countOf, delivered, listening, smallRing } from './app.ts'
 
-const users = `
+const login = `
 export function authenticate(request, _response, next) {
   request.user = request.headers.cookie === 'login=none' ? undefined : { id: 'ada' }
   next()
 }
-export const grantsOf = () => ['counts', 'photos'].map(prefix => ({ prefix, read: true, write: true }))`
+export const userOf = () => 'ada'`
+
+const model = `export const rules = {
+  roles: { admin: { members: 'manage' } },
+  public: { counts: 'write', photos: 'write' }
+}`
 
 const quietPeer = `{ ...${JSON.stringify(smallRing)}, logger: { debug() {}, info() {}, warn() {} } }`
 
@@ -32,9 +37,10 @@ async function printedApp(file: string) {
     .replace('listen(3000', "listen(0, '127.0.0.1'")
     .replace('port: 3000', "port: 0, host: '127.0.0.1', hostname: '127.0.0.1'")
   const files = {
-    'main.mjs': `${code}export default { mesh, server: app.server ?? server }`,
+    'main.mjs': `${code}export default { mesh, server: typeof server === 'object' ? server : app.server }`,
     'mesh.js': 'export const mesh = globalThis.printedMesh',
-    'users.js': users
+    'login.js': login,
+    'model.js': model
   }
   for (const [name, contents] of Object.entries(files))
     await writeFile(join(folder, name), contents)
@@ -52,7 +58,7 @@ async function printedApp(file: string) {
   return { mesh, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
 }
 
-test.each(['express', 'express-login', 'hono', 'fastify'])(
+test.each(['http', 'express', 'express-login', 'hono', 'fastify'])(
   'a device edits and uploads through the lines for %s',
   async name => {
     const { mesh, url } = await printedApp(`server-${name}.js`)

@@ -1,16 +1,23 @@
-/** The two back ends of the guide work: `startServer`, and a session handler of the app's own. */
-import { writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
+/** The back ends of the guides work: `startServer` with teams, and handlers of the app's own. */
+import { symlink, writeFile } from 'node:fs/promises'
+import { createServer, type RequestListener } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodejsListener } from '../../../src/entry/http.ts'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
 import type { FilesHandler } from '../../../src/entry/files-server.ts'
-import { authorityOf, createKey, issueTicket, type AppServer } from '../../../src/entry/server.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  type AppServer,
+  type Peer
+} from '../../../src/entry/server.ts'
 import type { SessionHandler } from '../../../src/entry/session-server.ts'
 import type { TeamServer } from '../../../src/entry/teams-server.ts'
 import { ownId, teamsOf, type TeamRules } from '../../../src/entry/teams.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { projectFolder } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { until } from '../../setup/until.ts'
 import { listening } from '../server/app.ts'
@@ -32,13 +39,14 @@ async function printed<Exports>(name: string): Promise<Exports> {
   const entryOf = (_: string, path: string) => `${entries.href}${path.replace('/', '-')}.ts`
   const data = `${JSON.stringify(join(folder, 'data'))}, startAnew: true`
   for (const { page, file, text } of readmeBlocks())
-    if (page === 'docs/guides/teams.md')
+    if (['docs/guides/teams.md', 'docs/guides/own-back-end.md'].includes(page))
       await writeFile(
         join(folder, file),
         text.replaceAll(/dynamesh\/([\w/]+)/g, entryOf).replace("'data'", data)
       )
   await writeFile(join(folder, 'login.js'), "export const userOf = async () => 'ada'")
   await writeFile(join(folder, 'package.json'), '{ "type": "module" }')
+  await symlink(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
   return (await import(join(folder, name))) as Exports
 }
 
@@ -104,4 +112,54 @@ test('a guest joins and attaches a photo, and the delete of the team erases it',
   await without(ben, team.id)
   await until(async () => (await stored()) === 0)
   expect(await notesOf({ peer }, team.id).keys()).toEqual([])
+})
+
+test('a back end that joins a server signs tickets, and serves files, by its own grants', async () => {
+  const key = createKey()
+  const authority = authorityOf(key)
+  const server = await startPeer({
+    authority,
+    durable: true,
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'replica' })
+  })
+  const { startBackEnd } = await printed<{
+    startBackEnd: (options: object) => Promise<{ peer: Peer; routes: RequestListener }>
+  }>('own-handlers.js')
+  const uploads = await temporaryFolder()
+  const { peer, routes } = await startBackEnd({
+    cluster: 'test',
+    key,
+    join: [addressOf(server)],
+    uploads,
+    userOf
+  })
+  onTestFinished(() => peer.stop())
+  const { url } = await listening(createServer(routes))
+  const headers = headersOf('ada')
+  const ticket = async ({ peerId }: { peerId: string }) => {
+    const answer = await fetch(`${url}/api/mesh/tickets/${peerId}`, { method: 'POST', headers })
+    return ((await answer.json()) as { ticket: string }).ticket
+  }
+  const device = await startPeer({
+    authority,
+    ticket,
+    listen: [],
+    durable: false,
+    join: [addressOf(server)]
+  })
+
+  await notesOf({ peer: device }, 'ada').put('1', 'Tea')
+  await expect(notesOf({ peer: device }, 'ben').put('1', 'Tea')).rejects.toMatchObject({
+    code: 'ERR_FORBIDDEN'
+  })
+  const files = await openFiles({
+    url: `${url}/files`,
+    user: 'ada',
+    headers: () => headers,
+    storage: await temporaryFolder()
+  })
+  onTestFinished(() => files.close())
+  const { path } = await files.add('notes:ada', new Blob(['receipt']))
+  await when(files.uploads(), ({ unsent }) => unsent.length === 0)
+  expect(await (await fetch(`${url}/files/${path}`, { headers })).text()).toBe('receipt')
 })
