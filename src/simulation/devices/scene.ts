@@ -36,8 +36,8 @@ export const checkers = {
 export type Checker = keyof typeof checkers
 
 /**
- * The cases that a check lets pass. Each takes two faults together, and has a row in "What can
- * still go wrong" of `docs/design/guarantees.md`.
+ * The cases that a check lets pass. Each takes two faults together, and has a row in "What the
+ * checks excuse" of `src/simulation/README.md`.
  */
 export const excuses = {
   unstored: 'a disk fails or lags, and the leading tab changes',

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { checkers, excuses } from '../../../src/simulation/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
+import { readText } from '../../setup/project.ts'
 import { long, sampleOf } from '../../setup/sample.ts'
 import { dayChecks } from '../day/scene.ts'
 import { excuses as ruleExcuses } from '../rules/rules-run.ts'
@@ -78,6 +79,13 @@ describe('the list of planted bugs', () => {
         expect([check, foundBy]).toEqual([expect.any(String), undefined])
     }
   )
+
+  test("the simulator's page has a row for each excuse, and for no other", () => {
+    const [, section = ''] = readText('src/simulation/README.md').split(/^## What the checks .*/m)
+    const rows = section.match(/(?<=^\| )(?!the excuse|---).+?(?= \|)/gm) ?? []
+    const all = [ringExcuses, excuses, ruleExcuses].flatMap(table => Object.values(table))
+    expect(rows.toSorted()).toEqual(all.toSorted())
+  })
 })
 
 describe('the simulator finds planted bugs', () => {

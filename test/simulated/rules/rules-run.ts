@@ -202,7 +202,7 @@ class RulesRun {
 
   /**
    * Each run has crashes and partitions, and a third of the other kinds. One is left out: in
-   * `leave-deserted` an operator evicts all servers that run, which the guarantees name as a way to
+   * `leave-deserted` an operator evicts all servers that run, which the manual names as a way to
    * break `agree`.
    */
   #drawFaultKinds(): readonly FaultKind[] {

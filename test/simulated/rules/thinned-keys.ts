@@ -1,5 +1,5 @@
 /**
- * A case that the rules run excuses, as the guarantees name it: an owner has missed a write,
+ * A case that the rules run excuses, as the manual names it: an owner has missed a write,
  * and one of its two holders then loses it with its disk. A majority can then answer without it.
  */
 import type { PeerId } from '../../../src/core/identifiers.ts'
