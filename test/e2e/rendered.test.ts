@@ -15,6 +15,7 @@ import { renderedStory } from '../setup/rendered-story.ts'
 const site = await renderedSite()
 const at = (path: string): string => join(site.folder, path)
 site.saveGuide(site.folder)
+writeFileSync(at('mesh.js'), 'export const mesh = globalThis.renderedSite')
 mkdirSync(at('node_modules'))
 symlinkSync(projectFolder, at('node_modules/dynamesh'))
 for (const name of ['node_modules/react', 'node_modules/react-dom'])

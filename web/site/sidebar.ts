@@ -35,7 +35,6 @@ export const building: Floor = {
       ['React', 'docs/guides/react.md'],
       ['Next.js', 'docs/guides/next-js.md'],
       ['Svelte and Vue', 'docs/guides/svelte-and-vue.md'],
-      ['Is my edit saved?', 'docs/guides/saving.md'],
       ['Working offline', 'docs/guides/offline.md'],
       ['Presence', 'docs/guides/presence.md'],
       ['Rendering on a server', 'docs/guides/server-rendering.md']
@@ -93,7 +92,7 @@ const below: Floor = {
       ['A peer by itself', 'docs/guides/peers.md'],
       ['Keys and lists', 'docs/guides/keys-and-lists.md'],
       ['Users and tickets', 'docs/guides/users-and-tickets.md'],
-      ['Sharing and quotas', 'docs/guides/sharing.md'],
+      ['Grants and quotas', 'docs/guides/grants.md'],
       ['A back end from its parts', 'docs/guides/own-back-end.md'],
       ['Tabs and workers', 'docs/guides/tabs.md'],
       ['Following changes', 'docs/guides/changes.md'],
@@ -104,6 +103,7 @@ const below: Floor = {
     ],
     Design: [
       ['Guarantees', 'docs/design/guarantees.md'],
+      ['Consistency', 'docs/design/consistency.md'],
       ['Threat model', 'docs/design/threat-model.md'],
       ['Performance', 'docs/performance.md'],
       ['The ring', 'docs/design/ring.md'],

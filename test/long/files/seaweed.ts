@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import getPort from 'get-port'
 import type { S3Options } from '../../../src/entry/files-server.ts'
-import { readText } from '../../setup/project.ts'
+import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { startSeaweed } from '../../setup/seaweed.ts'
 
 export const freePort = (): Promise<number> => getPort({ host: '127.0.0.1' })
@@ -14,9 +14,16 @@ export async function seaweedFor(
   folder: string
 ): Promise<S3Options> {
   const { options, client } = await startSeaweed(program, folder)
-  const [rules = ''] =
-    /<CORSConfiguration>.*<\/CORSConfiguration>/s.exec(readText('docs/guides/attachments.md')) ?? []
-  const body = rules.replace('https://app.example', origin)
+  const block = readmeBlocks().find(({ file }) => file === 'cors.json')?.text ?? ''
+  const [rule = {}] = JSON.parse(block.replace('https://app.example', origin)) as Record<
+    string,
+    string[]
+  >[]
+  // The API takes XML, which has an element for each value of a list.
+  const elements = Object.entries(rule).flatMap(([name, values]) =>
+    values.map(value => `<${name.slice(0, -1)}>${value}</${name.slice(0, -1)}>`)
+  )
+  const body = `<CORSConfiguration><CORSRule>${elements.join('')}</CORSRule></CORSConfiguration>`
   const headers = { 'content-md5': createHash('md5').update(body).digest('base64') }
   const answer = await client.fetch(`${options.bucketUrl}?cors`, { method: 'PUT', body, headers })
   assert.equal(answer.status, 200)

@@ -3,7 +3,7 @@
  * SvelteKit, in Chromium. It installs SvelteKit from the npm registry into a temporary folder, and
  * uses loopback only.
  */
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { RequestHandler } from 'express'
@@ -26,6 +26,8 @@ const site = await renderedSite()
 const at = (path: string): string => join(project.folder, path)
 try {
   site.saveGuide(at('src/routes'))
+  mkdirSync(at('src/lib/server'), { recursive: true })
+  writeFileSync(at('src/lib/server/mesh.js'), 'export const mesh = () => globalThis.renderedSite')
   writeFileSync(at('vite.config.js'), config)
   writeFileSync(
     at('src/app.html'),
