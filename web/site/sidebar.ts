@@ -79,6 +79,7 @@ const running: Floor = {
     ],
     'New versions': [
       ['Upgrading', 'docs/upgrading.md'],
+      ['Older releases', 'docs/operating/older-releases.md'],
       ['Changes', 'CHANGELOG.md']
     ]
   }
