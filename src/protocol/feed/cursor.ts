@@ -3,8 +3,9 @@
  * the newest state and ever older ones, because another owner got concurrent writes in another
  * order, and may never have been in the newest.
  */
-import { concatBytes, equalBytes, fromHex, wordAsHex } from '../../core/bytes/bytes.ts'
+import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { crc32 } from '../../core/bytes/crc32.ts'
+import { pooledBytes } from '../../core/bytes/pooled-bytes.ts'
 import { cursorStatesMax, keyBytesMax } from '../../core/limits.ts'
 import type { ListState } from '../wire/messages.ts'
 
@@ -20,6 +21,7 @@ export interface Position {
 }
 
 const numberBytes = 6
+const numberMax = 256 ** numberBytes - 1
 const stateBytes = 2 * numberBytes
 const checksumBytes = 4
 /** States that are closer together than this count as equally old. */
@@ -39,10 +41,11 @@ export function advanced(cursor: Cursor, state: ListState): Cursor {
 /** The checksum covers the list's name, so that the cursor of another list counts as damaged. */
 export function encodeCursor(prefix: Uint8Array, cursor: Cursor): Uint8Array {
   if (cursor.length === 0) return new Uint8Array(0)
-  const digits = cursor
-    .flatMap(({ sum, atMs }) => [sum, Math.min(atMs, 256 ** numberBytes - 1)])
-    .map(number => number.toString(16).padStart(2 * numberBytes, '0'))
-  const states = fromHex(digits.join('')) ?? new Uint8Array(0)
+  const states = pooledBytes(cursor.length * stateBytes)
+  for (const [index, { sum, atMs }] of cursor.entries()) {
+    writeNumber(states, index * stateBytes, numberBytes, sum)
+    writeNumber(states, index * stateBytes + numberBytes, numberBytes, Math.min(atMs, numberMax))
+  }
   return concatBytes(states, checksumOf(prefix, states))
 }
 
@@ -90,5 +93,15 @@ export function decodePosition(prefix: Uint8Array, bytes: Uint8Array): Position 
 const RESET = Uint8Array.of(1)
 
 function checksumOf(prefix: Uint8Array, states: Uint8Array): Uint8Array {
-  return fromHex(wordAsHex(crc32(concatBytes(prefix, states)))) ?? new Uint8Array(0)
+  const checksum = new Uint8Array(checksumBytes)
+  writeNumber(checksum, 0, checksumBytes, crc32(concatBytes(prefix, states)) >>> 0)
+  return checksum
+}
+
+/** The most significant byte comes first. */
+function writeNumber(bytes: Uint8Array, start: number, length: number, number: number): void {
+  for (let at = start + length - 1, rest = number; at >= start; at--) {
+    bytes[at] = rest % 256
+    rest = Math.floor(rest / 256)
+  }
 }

@@ -6,6 +6,7 @@
  * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So
  * after a long break, no state counts as older than the end of that break.
  */
+import { Allowance } from '../../core/allowance.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -48,6 +49,9 @@ const numbersPerRun = 2 ** 31
 /** How often the head of a followed list is written again. */
 const headEveryMs = logMsMax / 30
 
+/** Faster than this, a list is being filled by a program, and nobody waits for a single change. */
+const awaitedWritesPerSecond = 10
+
 export class ListLog {
   readonly prefix: Uint8Array
   readonly name: string
@@ -62,6 +66,7 @@ export class ListLog {
   room = 0
   /** Another owner has had this sum, and more changes since. */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
+  readonly awaitedWrites: Allowance = new Allowance()
 
   constructor(prefix: Uint8Array, partition: number, head: LogHead) {
     this.prefix = prefix.slice()
@@ -156,6 +161,17 @@ export class ListLogs extends Machine<ListLogsParts> {
   sinceMs(log: ListLog): number {
     this.#noteBreak()
     return Math.max(log.head.sinceMs, this.#unbroken.sinceMs)
+  }
+
+  /**
+   * Counts a write that is coordinated here. True if somebody may be waiting to see it, at any of
+   * the owners: its list has been followed lately, and changes at a human pace.
+   */
+  countAwaited(key: Uint8Array): boolean {
+    const writes = this.#logOf(key)?.awaitedWrites
+    if (writes?.waitMs(this.nowMs, awaitedWritesPerSecond) !== 0) return false
+    writes.use(1)
+    return true
   }
 
   /** Rows of the logs may be missing. */

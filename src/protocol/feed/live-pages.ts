@@ -17,7 +17,6 @@ import {
   watchersMax,
   watchMsMax
 } from '../../core/limits.ts'
-import { listOfPrefix } from '../../core/ring/two-part-key.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
@@ -32,10 +31,10 @@ import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 /** The time between two pages of a list that keeps changing. A screen needs them no faster. */
 const pageEveryMs = 100
 /**
- * The lists of bindings, whose names begin with `@`, carry requests and their answers, and somebody
- * waits for each. So many of their pages may go early, at the same lasting rate.
+ * So many pages may go before their time, at the same lasting rate (a token bucket). Two teammates
+ * who edit at the same moment, or the nine writes of an action, then wait for no timer.
  */
-const burst = { pages: 100, mark: '@'.charCodeAt(0) } as const
+const earlyPagesMax = 100
 
 interface Lease {
   readonly untilMs: number
@@ -57,7 +56,6 @@ interface LiveList {
   sentVersion: number
   /** When the last page was due by the lasting rate. */
   sentAtMs: number
-  readonly earlyMs: number
 }
 
 export interface LivePagesParts extends StandingParts, CoOwnersParts {
@@ -100,7 +98,7 @@ export class LivePages extends Machine<LivePagesParts> {
     live.changed.set(toMapKey(key), item)
     if (live.bytes > feedPageBytes || live.changed.size > feedItemsMax || !isWhole(record))
       return this.interrupt(log)
-    live.nextPage.by(Math.max(live.sentAtMs + pageEveryMs - live.earlyMs, this.nowMs))
+    live.nextPage.by(Math.max(live.sentAtMs - (earlyPagesMax - 1) * pageEveryMs, this.nowMs))
   }
 
   /** Tells all watchers of a list to ask again. */
@@ -145,8 +143,7 @@ export class LivePages extends Machine<LivePagesParts> {
       bytes: 0,
       version,
       sentVersion: version,
-      sentAtMs: Number.NEGATIVE_INFINITY,
-      earlyMs: listOfPrefix(log.prefix)[0] === burst.mark ? burst.pages * pageEveryMs : 0
+      sentAtMs: Number.NEGATIVE_INFINITY
     }
     live.expiry.after(watchMsMax)
     this.#lists.set(log.name, live)

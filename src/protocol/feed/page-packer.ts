@@ -4,7 +4,7 @@ import type { KeyCopy } from '../wire/messages.ts'
 import { repeatBytesMin, type Repeat } from './packing.ts'
 import { forReaders, itemsCodec } from './page-items.ts'
 
-const hashBits = 14
+const hashBitsMax = 14
 /** How many earlier places with the same hash are compared. */
 const candidatesMax = 8
 
@@ -44,6 +44,8 @@ export function pack(bytes: Uint8Array): Uint8Array {
 
 function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  // Most live pages have one item, and need no table of 64 kB.
+  const hashBits = Math.min(33 - Math.clz32(bytes.length), hashBitsMax)
   // Places count from 1, so that 0 means none.
   const latest = new Int32Array(2 ** hashBits)
   const earlier = new Int32Array(bytes.length)

@@ -51,6 +51,7 @@ export interface PutCoordinatorParts extends RequestParts {
   readonly hints: HintedHandoff
   readonly coordinator: PutCoordinator
   readonly spares: SpareCopies
+  readonly logs: { countAwaited(key: Uint8Array): boolean }
 }
 
 /** All puts that are coordinated here. */
@@ -347,10 +348,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /**
    * One other peer always gets the write at once. A large value gains nothing from a batch, and a
-   * changing ring needs more owners.
+   * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
   #spareOwners(): readonly PeerId[] {
-    const { routing, spares, coordinator } = this.parts
+    const { routing, spares, coordinator, logs } = this.parts
     const { serving, next } = routing.rings()
     if (
       coordinator.open.size > lingeringPutsMax ||
@@ -358,6 +359,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     )
       return none
     if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
+    if (logs.countAwaited(this.#put.key)) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
     return spares.among(reached, Math.max(this.#put.w - 1, 1))
   }

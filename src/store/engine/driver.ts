@@ -79,6 +79,8 @@ export class Driver {
   #storageCalls = 0
   #stepping = false
   #isScheduling = false
+  /** True from the end of a write until the deadlines are checked. */
+  #hasWritten = false
   #stopped = false
   #isBroken = false
   #wakeAtMs = Number.POSITIVE_INFINITY
@@ -324,6 +326,7 @@ export class Driver {
 
   #writeEnded(step: Step<void>): void {
     this.writes.ended += 1
+    this.#hasWritten = true
     this.#answered(none, step)
   }
 
@@ -370,12 +373,17 @@ export class Driver {
   /**
    * Keeps one timer, for the earliest deadline. Steps come in batches, which share one check of the
    * deadlines.
+   *
+   * What the writes of one commit have made due, such as a live page, runs at once. A timer of the
+   * platform would take a millisecond, and the page would miss the packet of the acknowledgement.
    */
   async #schedule(): Promise<void> {
     this.#isScheduling = true
     await Promise.resolve()
-    this.#isScheduling = false
     const { peer, clock } = this.#parts
+    if (this.#hasWritten && peer.io.deadline() <= peer.io.now.ms) this.step(() => peer.wake())
+    this.#hasWritten = false
+    this.#isScheduling = false
     const deadlineMs = peer.io.deadline()
     if (deadlineMs >= this.#wakeAtMs || this.#stopped) return
     this.#cancelWake()

@@ -249,6 +249,14 @@ export const viewBugs: readonly PlantedBug[] = [
     find: 'wasDeletedBy(record, known.usedMs)',
     replace: 'wasDeletedBy(record, 0)',
     foundBy: onDisk
+  },
+  {
+    name: 'watched-copy-lingers',
+    breaks: "on a busy server, a teammate's edit waits for a batch of spare copies",
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'if (logs.countAwaited(this.#put.key)) return none',
+    replace: 'logs.countAwaited(this.#put.key)',
+    foundBy: 'simulated/scenarios/teammates.test.ts'
   }
 ]
 

@@ -250,9 +250,13 @@ describe('a watched range', () => {
 
   test('that changes all the time is shown ten times a second, at an owner too', async () => {
     const cluster = await clusterOf(3)
-    const [shown, startMs] = [watchListAt(cluster, ben), cluster.time.nowMs]
+    const shown = watchListAt(cluster, ben)
+    // The first hundred pages may come early.
+    for (let number = 0; number < 150; number++)
+      await write(cluster, ada, 'list/a', `early ${number}`)
+    const [early, startMs] = [shown.length, cluster.time.nowMs]
     for (let number = 0; number < 100; number++) await write(cluster, ada, 'list/a', `${number}`)
-    expect(shown.length).toBeLessThan((cluster.time.nowMs - startMs) / 100 + 3)
+    expect(shown.length - early).toBeLessThan((cluster.time.nowMs - startMs) / 100 + 3)
   })
 
   test('is never shown in part because a slow link ran out of time', async () => {
