@@ -58,6 +58,8 @@ export interface RangeOutcome extends QuorumOutcome {
   readonly entries: readonly (KeyCopy & Pick<GetOutcome, 'isHere'>)[]
   /** True when nothing of the range is left. */
   readonly isEnd: boolean
+  /** True when only one owner was asked for values. */
+  readonly hadDigests: boolean
 }
 
 export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'> {

@@ -29,6 +29,7 @@ export interface ReadCall {
 
 export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
+  readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
   readonly member: { readonly spares: { release(peer: PeerId): void } } | undefined
   mayHaveRefused(siblings: number): boolean

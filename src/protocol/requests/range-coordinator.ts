@@ -1,32 +1,46 @@
 /**
  * Reads one page of a list: each peer of a read quorum sends what it holds of the range, and the
  * replies are merged.
+ *
+ * All replies to a client pass through its gateway. If the gateway is an owner, only the gateway
+ * sends values, and the other owners send digests. So a page crosses a phone's link once.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
 import type { QuorumOutcome, RangeOutcome } from '../machine/effect.ts'
 import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
 
 /** See the message `fetch-range`. */
-export interface RangeCall extends ReadCall, Omit<MessageOf<'fetch-range'>, 'type' | 'id'> {}
+export interface RangeCall
+  extends ReadCall, Omit<MessageOf<'fetch-range'>, 'type' | 'id' | 'isDigest'> {
+  /** False if every owner is to send its values, because the gateway has turned out to lack many. */
+  readonly takesDigests: boolean
+}
 
 export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-range'>> {
   readonly replyType = 'fetched-range'
   readonly #pages = new Map<PeerId, MessageOf<'fetched-range'>>()
+  readonly #valuesFrom = this.asked.takesDigests ? this.#owningGateway() : undefined
+  #hasGatewayRefused = false
 
   /**
    * An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and
    * the request is sent again.
    */
   override replied(from: PeerId, page: MessageOf<'fetched-range'>): void {
-    if (page.status === 'ok' || page.status === 'not-owner') super.replied(from, page)
+    if (page.status === 'ok' || page.status === 'not-owner') return super.replied(from, page)
+    if (from !== this.#valuesFrom) return
+    this.#hasGatewayRefused = true
+    this.judge()
   }
 
-  protected request(id: number): Message {
-    const { list, from, before, limit, isBackwards, isDigest } = this.asked
+  protected request(id: number, peer: PeerId): Message {
+    const { list, from, before, limit, isBackwards } = this.asked
+    const isDigest = this.#valuesFrom !== undefined && peer !== this.#valuesFrom
     return { type: 'fetch-range', id, list, from, before, limit, isBackwards, isDigest }
   }
 
@@ -39,16 +53,36 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
     return false
   }
 
-  /** The caller reads a large item with a get. */
+  /**
+   * Two digests can be a quorum before the gateway has replied. Values that are still missing after
+   * that, as those of a large item are, are left to the caller.
+   */
   protected fetchesValues(): boolean {
-    return false
+    if (this.#valuesFrom === undefined || this.#hasGatewayRefused) return false
+    return (
+      this.tally.pending.includes(this.#valuesFrom) &&
+      [...this.#pages.values()].some(({ entries }) =>
+        entries.some(({ record }) => !isWhole(record))
+      )
+    )
   }
 
   protected outcome(quorum: QuorumOutcome): RangeOutcome {
     const own = this.#pages.get(this.parts.routing.self)?.entries ?? []
     const page = pageOf([...this.#pages.values()], own, this.asked)
     this.#pages.clear()
-    return { kind: 'range', ...quorum, ...page }
+    return { kind: 'range', ...quorum, ...page, hadDigests: this.#valuesFrom !== undefined }
+  }
+
+  #owningGateway(): PeerId | undefined {
+    const { gate, neighbourhood, routing } = this.parts
+    if (!gate.isClient || this.owners.length < 2) return undefined
+    return this.owners.find(
+      owner =>
+        !neighbourhood.isBehindGateway(owner) &&
+        routing.isReachable(owner) &&
+        !routing.isJoining(owner)
+    )
   }
 }
 

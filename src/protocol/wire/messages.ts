@@ -412,7 +412,7 @@ export const messages = {
     limit: needed(uint(5, rangeRowsMax)),
     /** Reads from the end, in descending order. */
     isBackwards: bool(6),
-    /** The reader has most values already. The reply has only those that are tiny. */
+    /** Another owner sends the values. The reply has only those that are tiny. */
     isDigest: bool(7)
   }),
   'fetched-range': message(8, 'asked', {

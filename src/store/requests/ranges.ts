@@ -137,7 +137,7 @@ export class Ranges {
         ? this.#reads.judged(
             anyItem,
             asked,
-            await this.#page(range, { ...bounds, limit }, inTime())
+            await this.#pageWithValues(range, { ...bounds, limit }, inTime)
           )
         : undefined
       if (outcome?.status !== 'ok')
@@ -187,9 +187,22 @@ export class Ranges {
     )
   }
 
-  async #page(
+  /** A gateway that has missed writes lacks their values, and each would take a get of its own. */
+  async #pageWithValues(
     range: CheckedRange,
     page: Bounds & Pick<RangeCall, 'limit'>,
+    inTime: () => CheckedRequestOptions
+  ): Promise<RangeOutcome> {
+    const outcome = await this.#page(range, { ...page, takesDigests: true }, inTime())
+    const lacking = outcome.entries.filter(({ record }) => !isWhole(record))
+    return outcome.status === 'ok' && outcome.hadDigests && lacking.length > singleGetsMax
+      ? this.#page(range, { ...page, takesDigests: false }, inTime())
+      : outcome
+  }
+
+  async #page(
+    range: CheckedRange,
+    page: Bounds & Pick<RangeCall, 'limit' | 'takesDigests'>,
     request: CheckedRequestOptions
   ): Promise<RangeOutcome> {
     const { calls, protocol, options } = this.#parts
@@ -198,7 +211,6 @@ export class Ranges {
       list: listPrefix(range.list),
       ...page,
       isBackwards: range.reverse,
-      isDigest: false,
       r,
       sloppy,
       timeoutMs
@@ -228,6 +240,8 @@ export class Ranges {
 }
 
 const ZERO = Uint8Array.of(0)
+/** If a page lacks more values than this, it is quicker to read the page again. */
+const singleGetsMax = 2
 /** Extra time for the local read when waiting for the owners used up the caller's timeout. */
 const localReadMs = 500
 
