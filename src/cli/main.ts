@@ -5,9 +5,11 @@
  */
 import process from 'node:process'
 import { nodeVersionProblem } from '../platforms/nodejs/nodejs-requirement.ts'
+import { restartWithSmallYoungHeap } from './young-heap.ts'
 
 const problem = nodeVersionProblem(process.versions.node)
 if (problem === undefined) {
+  if (process.argv[2] === 'start') restartWithSmallYoungHeap()
   // The compile cache speeds up later starts. Deno and an older Node.js lack the function, so it is
   // not imported above.
   const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')

@@ -19,4 +19,5 @@ USER node
 VOLUME /data
 EXPOSE 3000
 HEALTHCHECK --start-period=5m CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.PORT}/mesh/health`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
-CMD ["node", "server/main.ts"]
+# The flag saves about 100 MB of memory.
+CMD ["node", "--max-semi-space-size=8", "server/main.ts"]
