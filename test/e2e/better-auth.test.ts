@@ -38,7 +38,7 @@ async function note(page: Page, text: string): Promise<void> {
 beforeAll(async () => {
   linkPackages(folder)
   let commands = ''
-  const pages = ['docs/guides/sessions.md', 'docs/guides/backups-and-sign-out.md']
+  const pages = ['docs/guides/sessions.md', 'docs/guides/signing-out.md']
   for (const { file, text } of pages.flatMap(stepsOf)) {
     const withPort = text.replaceAll('3000', String(site))
     if (file === '') commands = withPort

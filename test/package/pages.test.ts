@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
 import { errorCodes } from '../../src/core/errors.ts'
 import { llmsIndex } from '../../web/site/llms.ts'
-import { floors, pagesOf } from '../../web/site/sidebar.ts'
+import { building, floors, pagesOf } from '../../web/site/sidebar.ts'
 import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
 import { pages } from '../setup/readme-blocks.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
@@ -140,6 +140,25 @@ describe('links', () => {
     expect(named.length).toBeGreaterThan(10)
     expect(named.filter(page => !pages.includes(page))).toEqual([])
   })
+})
+
+test.each(pagesOf(building))('"%s", on the first floor, needs no word of the third', (_, page) => {
+  const wordsBelow =
+    /\b(tickets?|grant(s|ed)?|authorit(y|ies)|quorums?|rings?|replicas?|siblings?|vector clocks?|clusters?|peers?|(?<!(encryption|idempotency|foreign|arrow) )keys?)\b/gi
+  const paragraphs = proseOf(page)
+    .trim()
+    .split(/\n{2,}/)
+  // The last paragraph may link to a page of the third floor by its title.
+  const last = paragraphs.pop()?.replace(/\[[^\]]*\]\([^)]*\)/g, '')
+  // The names of the API, such as `peer`, are code.
+  const prose = [...paragraphs, last]
+    .join(' ')
+    .replace(/`[^`]*`|\]\([^)]*\)/g, '')
+    .replace(/\s+/g, ' ')
+  expect(
+    prose.match(wordsBelow),
+    'use the words of docs/concepts.md, or move the passage'
+  ).toBeNull()
 })
 
 describe('the site', () => {

@@ -43,7 +43,7 @@ export const building: Floor = {
       ['Teams, roles and authors', 'docs/guides/teams.md'],
       ['Logins and sessions', 'docs/guides/sessions.md'],
       ['A login with passwords', 'docs/guides/passwords.md'],
-      ['Signing out', 'docs/guides/backups-and-sign-out.md']
+      ['Signing out', 'docs/guides/signing-out.md']
     ],
     'The server': [
       ['The server of an app', 'docs/guides/server.md'],
