@@ -230,7 +230,7 @@ test('offline, a user founds and fills a team, and learns later that he has lost
   await ben.button('Dismiss').click()
   await ben.sees('on the server')
   expect(await teamsIn(ben)).toEqual(["Ben's team", 'Trip'])
-  expect(await (await getAs(page, page.url())).text()).toContain('value="Pack"')
+  expect(await (await getAs(page, page.url())).text()).toContain('>Pack</textarea>')
   expect(await ada.task('Buy coffee').count()).toBe(0)
 })
 
@@ -244,6 +244,53 @@ test('a link that is pasted into an open tab leaves the address bar, and lets no
   await ben.sees('This invitation has expired, or was withdrawn.')
   await ben.button('Decline').click()
   await ben.button('Join').waitFor({ state: 'detached' })
+})
+
+test('by keyboard alone, the focus is visible, and stays near what was added, deleted or asked', async () => {
+  const { page } = ada
+  const { keyboard } = page
+  await page.setViewportSize({ width: 320, height: 640 })
+  const title = `Call ${'a'.repeat(80)}`
+  const field = page.getByLabel('New task')
+  await ada.tabTo(field)
+  for (const each of ['Sweep', title]) {
+    await keyboard.type(`${each}\n`)
+    await ada.task(each).waitFor()
+  }
+  await ada.hasFocusOn(field)
+
+  await ada.tabTo(ada.task('Sweep').getByLabel('Done'))
+  await keyboard.press('Space')
+  await ada.seesDone('Sweep')
+  await ada.tabTo(ada.task('Sweep').getByRole('button', { name: 'Delete' }))
+  await keyboard.press('Enter')
+  await ada.hasFocusOn(ada.task(title))
+
+  const comments = ada.task(title).locator('summary')
+  await ada.tabTo(comments)
+  await keyboard.press('Enter')
+  await ada.tabTo(ada.task(title).getByLabel('New comment'))
+  await keyboard.type('Today\n')
+  await ada.tabTo(ada.button('Edit'), 'Shift+Tab')
+  for (const [key, text] of [
+    ['Escape', 'Never'],
+    ['Enter', 'Soon']
+  ] as const) {
+    await keyboard.press('Enter')
+    await ada.hasFocusOn(page.getByRole('dialog').getByLabel('Your comment'))
+    await keyboard.press('ControlOrMeta+a')
+    await keyboard.type(text)
+    await keyboard.press(key)
+    await page.locator('dialog').waitFor({ state: 'detached' })
+    await ada.hasFocusOn(ada.button('Edit'))
+    await ada.sees(`Ada <L> ${key === 'Enter' ? text : 'Today'}`)
+  }
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(320)
+  await ada.tabTo(ada.task(title).getByRole('button', { name: 'Remove' }))
+  await keyboard.press('Enter')
+  await ada.hasFocusOn(comments)
+  await ada.sees('on the server')
+  expect(ada.complaints).toEqual([])
 })
 
 test('a visit extends the login in the browser too', async () => {

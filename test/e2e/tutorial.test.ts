@@ -226,10 +226,9 @@ test('the routes refuse who is not logged in, and the data folder is not served'
 test('signing out asks about a refused action, and leaves no task and no login', async () => {
   const { page } = ben
   await ben.sees('That task is done.')
-  const asked = page.waitForEvent('dialog')
-  await page.getByRole('button', { name: 'Sign out' }).click()
-  expect((await asked).message()).toMatch(/not saved: 1\./)
-  await (await asked).accept()
+  await ben.button('Sign out').click()
+  const question = page.getByRole('dialog', { name: /not saved: 1\./ })
+  await question.getByRole('button', { name: 'Sign out' }).click()
   await ben.sees('Sample login')
   const left = await page.evaluate(() => indexedDB.databases())
   expect([left, await page.evaluate(() => localStorage.length)]).toEqual([[], 0])
@@ -276,7 +275,7 @@ test('on the folder of development, production has no sample user, and a strange
 test('the built app has its rows in the HTML, and no cache keeps them', async () => {
   const response = await getAs(ada.page, url)
   expect(response.headers()['cache-control']).toBe('private, no-store')
-  expect(await response.text()).toMatch(/>Ada Lovelace<.*value="Lay the table".*taken by/)
+  expect(await response.text()).toMatch(/>Ada Lovelace<.*>Lay the table<.*taken by/)
   expect(await response.text()).not.toMatch(/<script(?! type=)|javascript:/)
   expect(await (await fetch(url)).text()).not.toContain('Bake bread')
   await ada.isInstalled()
@@ -375,13 +374,12 @@ test('leaving is held up while an edit is being saved, and no longer', async () 
 
 test('signing out without the server asks first, and ends the login at the next visit', async () => {
   const { page } = ada
-  const button = page.getByRole('button', { name: 'Sign out' })
-  const asked = page.waitForEvent('dialog')
+  const button = page.locator('header').getByRole('button', { name: 'Sign out' })
   await button.click()
-  await (await asked).dismiss()
+  await ada.button('Cancel').click()
+  await page.locator('dialog').waitFor({ state: 'detached' })
   await ada.seesDone('Bake bread')
-  page.once('dialog', dialog => void dialog.accept())
-  await button.click()
+  await ada.answer(button)
   await ada.sees('Signed out.')
   await page.reload()
   await ada.sees('Signed out.')

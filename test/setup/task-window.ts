@@ -1,4 +1,5 @@
 /** A browser window with the starter app. */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { Locator, Page } from 'playwright'
 import { projectFolder } from './project.ts'
@@ -17,9 +18,11 @@ export class TaskWindow {
     })
   }
 
-  /** React keeps the attribute `value` equal to the text of a field. */
+  /** React keeps the content of a `textarea` equal to its value. */
   task(title: string): Locator {
-    return this.page.getByRole('listitem').filter({ has: this.page.locator(`[value="${title}"]`) })
+    return this.page
+      .getByRole('listitem')
+      .filter({ has: this.page.locator(`textarea:text-is("${title}")`) })
   }
 
   /** Fills in the form at `/signup` or `/login`, by keyboard. */
@@ -32,6 +35,21 @@ export class TaskWindow {
       await keyboard.press('Tab')
     }
     await Promise.all([this.page.waitForEvent('load'), keyboard.press('Enter')])
+  }
+
+  /** Presses the key until the target has the focus. Fails if one round does not get there. */
+  async tabTo(target: Locator, key: 'Tab' | 'Shift+Tab' = 'Tab'): Promise<void> {
+    for (let left = 40; !(await target.evaluate(each => each.matches(':focus'))); left--) {
+      assert.ok(left > 0, `no ${key} leads to ${String(target)}`)
+      await this.page.keyboard.press(key)
+    }
+    await this.hasFocusOn(target)
+  }
+
+  /** The focus must be visible too. */
+  async hasFocusOn(target: Locator): Promise<void> {
+    const focused = target.and(this.page.locator(':focus'))
+    assert.equal(await focused.evaluate(each => getComputedStyle(each).outlineStyle), 'solid')
   }
 
   async add(title: string): Promise<void> {
@@ -91,10 +109,13 @@ export class TaskWindow {
     await this.press(title, 'Send')
   }
 
-  /** Presses a button that opens a dialog of the browser, and answers that. */
+  /** Presses a button that opens a dialog, and says yes there. */
   async answer(button: Locator, text?: string): Promise<void> {
-    this.page.once('dialog', dialog => void dialog.accept(text))
     await button.click()
+    const dialog = this.page.getByRole('dialog')
+    if (text !== undefined) await dialog.getByRole('textbox').fill(text)
+    await dialog.getByRole('button').last().click()
+    await this.page.locator('dialog').waitFor({ state: 'detached' })
   }
 
   button(name: string): Locator {

@@ -5,6 +5,7 @@ import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
 import { accountOf, rules, shownTeam, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
+import { askFor, askIf } from './ask.tsx'
 import { Invitation } from './invitation.tsx'
 import { Problems } from './problems.tsx'
 import { TaskList } from './task-list.tsx'
@@ -36,25 +37,29 @@ export function App({ user, session, rows }: Props) {
     history.replaceState(null, '', `?team=${id}`)
   }
 
-  function foundTeam() {
-    const name = prompt('The name of the new team')
-    if (name) void found(name).then(show)
+  async function foundTeam() {
+    const name = await askFor('The name of the new team', 'Create')
+    if (name) show(await found(name))
   }
 
   return (
     <fieldset disabled={!isHydrated}>
       <header>
-        <h1>Tasks</h1>
-        <output>{sync}</output>
+        <div>
+          <h1>Tasks</h1>
+          <output data-state={sync}>{sync ?? 'opening'}</output>
+        </div>
         <a href='/login'>{ownName || 'Account'}</a>
         <button disabled={!session} onClick={() => session && signOut(session)}>
           Sign out
         </button>
       </header>
-      <Problems session={session} />
-      {session && <Invitation join={isFull ? undefined : code => join(code).then(show)} />}
+      <div className='notices' aria-live='polite'>
+        <Problems session={session} />
+        {session && <Invitation join={isFull ? undefined : code => join(code).then(show)} />}
+      </div>
       <nav>
-        {team ? (
+        {team && (
           <select
             aria-label='Team'
             disabled={!session}
@@ -67,14 +72,20 @@ export function App({ user, session, rows }: Props) {
               </option>
             ))}
           </select>
-        ) : (
-          <span>{isKnown ? 'You are in no team.' : (error?.message ?? 'Loading')}</span>
         )}
         <button disabled={!session || isFull} onClick={foundTeam}>
           New team
         </button>
       </nav>
-      {team && <TaskList key={team.id} {...{ session, team, ownName, rows }} />}
+      {team ? (
+        <TaskList key={team.id} {...{ session, team, ownName, rows }} />
+      ) : (
+        <p className='card empty'>
+          {isKnown
+            ? 'You are in no team. Make one, or ask for an invitation.'
+            : (error?.message ?? 'Loading')}
+        </p>
+      )}
     </fieldset>
   )
 }
@@ -86,6 +97,6 @@ async function signOut(session: AppSession) {
   } catch (error) {
     if (!isStoreError(error) || error.code !== 'ERR_UNSENT_WRITES') throw error
     const question = `Changes that are not saved: ${String(error.details['total'])}. Sign out anyway?`
-    if (confirm(question)) await session.signOut({ force: true })
+    if (await askIf(question, 'Sign out')) await session.signOut({ force: true })
   }
 }

@@ -3,6 +3,7 @@ import type { Entry } from 'dynamesh'
 import { authorOf, ownId } from 'dynamesh/teams'
 import { commentsOf, type AppTeam } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
+import { askFor } from './ask.tsx'
 import type { NameOf } from './names.ts'
 import { TextForm } from './text-form.tsx'
 
@@ -17,9 +18,9 @@ interface Props {
 export function Comments({ session, team, task, comments, nameOf }: Props) {
   const list = session && commentsOf(session.peer, team.id)
   const add = (text: string) => session && list?.put(ownId(session.user), { task, text })
-  function edit(id: string, shown: string) {
-    const text = prompt('Your comment', shown)
-    if (text) void list?.update(id, now => now && { ...now, text })
+  async function edit(id: string, shown: string) {
+    const text = await askFor('Your comment', 'Save', shown)
+    if (text) await list?.update(id, now => now && { ...now, text })
   }
   return (
     <details>

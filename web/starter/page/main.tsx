@@ -3,6 +3,7 @@ import { takeRendered } from 'dynamesh/rendered'
 import { createRoot, hydrateRoot } from 'react-dom/client'
 import type { FirstRows } from '../model.ts'
 import { keepInvitation } from './invitation.tsx'
+import { keepFocus } from './keep-focus.ts'
 import { Page } from './page.tsx'
 
 keepInvitation()
@@ -10,6 +11,7 @@ keepInvitation()
 addEventListener('hashchange', keepInvitation)
 
 const root = document.querySelector('#app') as HTMLElement
+keepFocus(root)
 // There are none in development, or when the page comes from the service worker.
 const rows = takeRendered() as FirstRows | undefined
 if (rows) hydrateRoot(root, <Page rows={rows} />)

@@ -2,6 +2,7 @@
 import { useMembers } from 'dynamesh/teams/react'
 import { useState } from 'react'
 import { rules, type AppTeam, type Role } from '../model.ts'
+import { askFor, askIf } from './ask.tsx'
 import { linkOf } from './invitation.tsx'
 import type { NameOf } from './names.ts'
 
@@ -14,35 +15,42 @@ interface Props {
 export function Members({ user: me, team, nameOf }: Props) {
   const { members, isKnown } = useMembers(team)
   const isAdmin = team.can('manage')
-  const remove = (user: string) =>
-    user === me
-      ? confirm(`Leave ${team.name}?`) && team.leave()
-      : confirm(`Remove ${nameOf(user)}?`) && team.remove(user)
+  async function remove(user: string) {
+    if (user !== me) return (await askIf(`Remove ${nameOf(user)}?`, 'Remove')) && team.remove(user)
+    return (await askIf(`Leave ${team.name}?`, 'Leave')) && team.leave()
+  }
   return (
     <details className='members'>
       <summary>Members{isKnown && ` (${members.length})`}</summary>
-      {members.map(({ user, role, isLastAdmin }) => (
-        <p key={user}>
-          <b>{nameOf(user)}</b>
-          {isAdmin && !isLastAdmin ? (
-            <select
-              aria-label={`Role of ${nameOf(user)}`}
-              value={role}
-              onChange={event => team.setRole(user, event.target.value as Role)}
-            >
-              {Object.keys(rules.roles).map(each => (
-                <option key={each}>{each}</option>
-              ))}
-            </select>
-          ) : (
-            <small>{role}</small>
-          )}
-          {(isAdmin || user === me) && !isLastAdmin && (
-            <button onClick={() => remove(user)}>{user === me ? 'Leave' : 'Remove'}</button>
-          )}
-        </p>
-      ))}
-      {isAdmin && isKnown && <Manage team={team} />}
+      <div className='card'>
+        {!isKnown && (
+          <p>
+            <span>The members are shown when the server answers.</span>
+          </p>
+        )}
+        {members.map(({ user, role, isLastAdmin }) => (
+          <p key={user}>
+            <span>{nameOf(user)}</span>
+            {isAdmin && !isLastAdmin ? (
+              <select
+                aria-label={`Role of ${nameOf(user)}`}
+                value={role}
+                onChange={event => team.setRole(user, event.target.value as Role)}
+              >
+                {Object.keys(rules.roles).map(each => (
+                  <option key={each}>{each}</option>
+                ))}
+              </select>
+            ) : (
+              <small>{role}</small>
+            )}
+            {(isAdmin || user === me) && !isLastAdmin && (
+              <button onClick={() => remove(user)}>{user === me ? 'Leave' : 'Remove'}</button>
+            )}
+          </p>
+        ))}
+        {isAdmin && isKnown && <Manage team={team} />}
+      </div>
     </details>
   )
 }
@@ -51,11 +59,12 @@ function Manage({ team }: { team: AppTeam }) {
   const { invitations } = useMembers(team)
   // No server has the code of an invitation, so only this page can show its link, and only now.
   const [made, setMade] = useState<{ id: string; code: string }>()
-  function rename() {
-    const name = prompt('The name of the team', team.name)
-    if (name) void team.rename(name)
+  async function rename() {
+    const name = await askFor('The name of the team', 'Save', team.name)
+    if (name) await team.rename(name)
   }
-  const erase = () => confirm(`Delete ${team.name} with all its tasks, for good?`) && team.delete()
+  const erase = async () =>
+    (await askIf(`Delete ${team.name} with all its tasks, for good?`, 'Delete')) && team.delete()
   return (
     <>
       {invitations.map(({ id, expiresAt }) => (
@@ -63,19 +72,24 @@ function Manage({ team }: { team: AppTeam }) {
           <span>Invitation until {new Date(expiresAt).toLocaleDateString()}</span>
           <button onClick={() => team.withdraw(id)}>Withdraw</button>
           {made?.id === id && (
-            <input
-              aria-label='Link to send'
-              value={linkOf(made.code)}
-              readOnly
-              onFocus={event => event.target.select()}
-            />
+            <label>
+              <small>Link to send</small>
+              <input
+                value={linkOf(made.code)}
+                readOnly
+                autoFocus
+                onFocus={event => event.target.select()}
+              />
+            </label>
           )}
         </p>
       ))}
       <p>
         <button onClick={() => team.invite('member').then(setMade)}>Invite</button>
         <button onClick={rename}>Rename</button>
-        <button onClick={erase}>Delete team</button>
+        <button className='danger' onClick={erase}>
+          Delete team
+        </button>
       </p>
     </>
   )

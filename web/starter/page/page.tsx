@@ -1,6 +1,6 @@
 /** Shows the app of the user who is logged in, or else leads to the login. */
 import { useSession } from 'dynamesh/session/react'
-import { useEffect } from 'react'
+import { useEffect, useState } from 'react'
 import type { FirstRows } from '../model.ts'
 import type { AppActions } from '../server/rules.ts'
 import { App } from './app.tsx'
@@ -20,14 +20,19 @@ export function Page({ rows }: { rows?: FirstRows }) {
   }, [login])
   const user = login === undefined ? rows?.user : session?.user
   // A service worker from before the login would serve the empty page in place of the rendered one.
-  const isPastLogin = session !== undefined || error !== undefined
+  const [isPastLogin, setPastLogin] = useState(false)
+  if (!isPastLogin && (session || error)) setPastLogin(true)
   return (
     <>
       {isPastLogin && <NewVersion />}
       {login === 'signing out' ? (
-        <p>Signed out. The login ends when the server answers.</p>
+        <p className='card empty'>Signed out. The login ends when the server answers.</p>
       ) : (
-        error && <p role='alert'>{error.message}</p>
+        error && (
+          <p role='alert'>
+            <span>{error.message}</span>
+          </p>
+        )
       )}
       {user && <App key={user} user={user} session={session} rows={rows} />}
     </>

@@ -4,6 +4,7 @@ import type { SessionProblem } from 'dynamesh/session'
 import { useProblems } from 'dynamesh/session/react'
 import { useEffect, useState } from 'react'
 import type { AppSession } from '../server/rules.ts'
+import { askIf } from './ask.tsx'
 
 export function Problems({ session }: { session: AppSession | undefined }) {
   const problems = useProblems(session)
@@ -25,7 +26,11 @@ export function Problems({ session }: { session: AppSession | undefined }) {
           <span>{failure}</span> <button onClick={() => setFailure(undefined)}>Dismiss</button>
         </p>
       )}
-      {error && <p role='alert'>{error.message}</p>}
+      {error && (
+        <p role='alert'>
+          <span>{error.message}</span>
+        </p>
+      )}
       {problems.map(problem => (
         <p role='alert' key={problem.id}>
           <span>{problem.reason}</span>{' '}
@@ -49,5 +54,5 @@ function isStuck(problem: SessionProblem) {
 async function dismiss(problem: SessionProblem) {
   const warning = 'This device has the only copy of the photo. Delete it?'
   const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
-  if (!isOnlyCopy || confirm(warning)) await problem.discard()
+  if (!isOnlyCopy || (await askIf(warning, 'Delete'))) await problem.discard()
 }

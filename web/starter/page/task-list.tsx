@@ -24,6 +24,7 @@ export function TaskList({ session, team, ownName, rows }: Props) {
   const comments = useEntries(peer && commentsOf(peer, team.id)).entries
   const nameOf = useNames(session, team, ownName, rows)
   const takers = new Map(taken.map(({ id, value }) => [id, nameOf(value)]))
+  const isKnown = list.isKnown || team.isNew
 
   function add(title: string) {
     // Entries are listed in the order of their ids, so an id begins with the time.
@@ -35,8 +36,9 @@ export function TaskList({ session, team, ownName, rows }: Props) {
     <>
       <Members user={session?.user} team={team} nameOf={nameOf} />
       {team.can('add', 'tasks') && <TextForm label='New task' button='Add' onText={add} />}
-      {!list.isKnown && !team.isNew && <p>{list.error?.message ?? 'Loading'}</p>}
-      <ul>
+      {!isKnown && <p className='card empty'>{list.error?.message ?? 'Loading'}</p>}
+      {isKnown && list.entries.length === 0 && <p className='card empty'>No tasks yet.</p>}
+      <ul className='card'>
         {list.entries.map(({ id, value }) => (
           <TaskRow key={id} {...{ session, team, tasks, id }} task={value} taker={takers.get(id)}>
             <Comments

@@ -25,7 +25,9 @@ export function TaskRow({ session, team, tasks, id, task, taker, children }: Pro
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
   const take = () => actions?.send('take', { team: team.id, id })
 
-  async function attach(file: File | undefined) {
+  async function attach(input: HTMLInputElement) {
+    const file = input.files?.[0]
+    input.value = '' // or the same file could not be chosen again
     if (!file || !session) return
     // Under the name of the list, a photo is open to the same users as its task.
     await edit({ photo: await session.files.add(tasksOf(session.peer, team.id).list, file) })
@@ -38,20 +40,38 @@ export function TaskRow({ session, team, tasks, id, task, taker, children }: Pro
   }
 
   return (
-    <li>
-      <input
-        type='checkbox'
-        aria-label='Done'
-        disabled={!mayEdit}
-        checked={task.done}
-        onChange={event => edit({ done: event.target.checked })}
-      />
-      <input
+    <li aria-label={task.title} tabIndex={-1}>
+      <label className='tick'>
+        <input
+          type='checkbox'
+          aria-label='Done'
+          disabled={!mayEdit}
+          checked={task.done}
+          onChange={event => edit({ done: event.target.checked })}
+        />
+      </label>
+      <textarea
         aria-label='Title'
+        rows={1}
         readOnly={!mayEdit}
         value={task.title}
         onChange={event => edit({ title: event.target.value })}
+        onKeyDown={event => event.key === 'Enter' && event.preventDefault()}
       />
+      {task.photo && (
+        <figure>
+          {photo.url ? (
+            <img src={photo.url} alt={task.title} />
+          ) : (
+            <small>Photo: {photo.state}</small>
+          )}
+          {mayEdit && (
+            <button disabled={!files} onClick={removePhoto}>
+              Remove photo
+            </button>
+          )}
+        </figure>
+      )}
       {taker && <span>taken by {taker}</span>}
       {!taker && mayTake(team.role) && (
         <button disabled={!actions || isAsking} onClick={take}>
@@ -60,25 +80,17 @@ export function TaskRow({ session, team, tasks, id, task, taker, children }: Pro
       )}
       {mayEdit && (
         <>
-          <label>
+          <label className='button'>
             Photo
             <input
               type='file'
               disabled={!files}
               accept='image/*'
-              onChange={event => attach(event.target.files?.[0])}
+              onChange={event => attach(event.target)}
             />
           </label>
-          {task.photo && (
-            <button disabled={!files} onClick={removePhoto}>
-              Remove photo
-            </button>
-          )}
           <button onClick={() => tasks.delete(id)}>Delete</button>
         </>
-      )}
-      {task.photo && (
-        <figure>{photo.url ? <img src={photo.url} alt={task.title} /> : photo.state}</figure>
       )}
       {children}
     </li>

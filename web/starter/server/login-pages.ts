@@ -17,9 +17,9 @@ function page(isNew: boolean, { name, email }: Fields = {}, problem?: string) {
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
-<link rel="icon" href="data:,">
-<link rel="stylesheet" href="/login.css">
-<main>
+<link rel="icon" href="/icon.svg">
+<link rel="stylesheet" href="/base.css">
+<main class="login card">
   <h1>${title}</h1>
   ${problem ? `<p role="alert">${escaped(problem)}</p>` : ''}
   <form method="post">

@@ -4,8 +4,8 @@ import { Router, type Request } from 'express'
 
 const users = ['ada', 'ben', 'cara']
 
-export const sampleLinks = `<h2>Sample login</h2>
-${users.map(user => `<p><a href="/login/${user}">Log in as ${user}</a>`).join('')}`
+export const sampleLinks = `<h2><small>Sample login</small></h2>
+${users.map(user => `<a href="/login/${user}">Log in as ${user}</a>`).join('')}`
 
 /** A proxy or a tunnel connects from this machine too, but it adds a header or has another name. */
 const isLocal = ({ socket, headers, hostname }: Request) =>
