@@ -72,7 +72,7 @@ export function loneParts(io: Io): MembershipParts {
   const others = {
     detector: { connectedPeers: () => [], ping: nothing },
     neighbourhood: { neighbours: new Set<PeerId>() },
-    clientViews: { takesTurn: () => true },
+    viewPolling: { takesTurn: () => true },
     recognition: { ignores: () => false },
     member: undefined,
     gate: { isClient: false, clients: new Map(), accepts: () => true, isOperator: () => true }

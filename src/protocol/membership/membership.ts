@@ -90,7 +90,7 @@ export interface MembershipParts {
   readonly witness: Witness
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
-  readonly clientViews: { takesTurn(neighbour: PeerId): boolean }
+  readonly viewPolling: { takesTurn(neighbour: PeerId): boolean }
   readonly recognition: { ignores(record: MemberRecord): boolean }
   readonly member: { readonly departure: { heard(from: PeerId): void } } | undefined
   readonly gate: {
@@ -182,7 +182,7 @@ export class Membership extends Machine<MembershipParts> {
         this.parts.neighbourhood.neighbours.has(each) || this.#view.get(each)?.status === 'evicted'
       const peers = this.parts.detector.connectedPeers().filter(isPartner)
       const peer = peers[this.#options.random.below(Math.max(peers.length, 1))]
-      if (peer !== undefined && this.parts.clientViews.takesTurn(peer)) this.compare(peer)
+      if (peer !== undefined && this.parts.viewPolling.takesTurn(peer)) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
       if (!this.parts.gate.isClient) this.#evictAbsent()

@@ -13,6 +13,7 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { Machine } from '../machine/io.ts'
 import type { Witness } from '../machine/witness.ts'
+import { mayHaveRefused } from './refused-siblings.ts'
 
 /**
  * Where a record comes from: a write of the sender's own caller, one that it coordinates for
@@ -46,7 +47,7 @@ const origins = {
 interface ReservesParts {
   readonly self: PeerId
   readonly witness: Witness
-  mayHaveRefused(siblings: number): boolean
+  readonly heldSiblingsMax: number
 }
 
 export class Reserves extends Machine<ReservesParts> {
@@ -65,7 +66,10 @@ export class Reserves extends Machine<ReservesParts> {
     const earlier = this.#excess.get(user)
     if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier))
       return false
-    if (this.parts.mayHaveRefused(record.siblings.length) || valueBytes(record) > readBytesMax)
+    if (
+      mayHaveRefused(record.siblings.length, this.parts.heldSiblingsMax) ||
+      valueBytes(record) > readBytesMax
+    )
       return false
     this.#excess.set(user, request)
     return true

@@ -27,6 +27,7 @@ import {
   type WholeRecord
 } from '../../core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
+import { mayHaveRefused } from '../replica/refused-siblings.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
 import { readRepairs } from './read-repair.ts'
@@ -126,7 +127,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const isUnfinished = ofQuorum !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
-    const isPart = !isAll || this.parts.mayHaveRefused(siblings.length)
+    const isPart = !isAll || mayHaveRefused(siblings.length, this.parts.heldSiblingsMax)
     const status = isUnfinished
       ? 'unfinished'
       : ofQuorum === 'ok' && isPart

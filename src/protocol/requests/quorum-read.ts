@@ -32,7 +32,7 @@ export interface ReadParts extends RequestParts {
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
   readonly member: { readonly spares: { release(peer: PeerId): void } } | undefined
-  mayHaveRefused(siblings: number): boolean
+  readonly heldSiblingsMax: number
   readonly witness: Witness
   readonly equivocations: Equivocations
   readonly reads: {

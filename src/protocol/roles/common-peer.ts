@@ -22,7 +22,6 @@ import { Followers } from '../feed/followers.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Io } from '../machine/io.ts'
 import { Witness } from '../machine/witness.ts'
-import { ClientViews } from '../membership/client-views.ts'
 import { ClusterTime } from '../membership/cluster-time.ts'
 import { FailureDetector } from '../membership/failure-detector.ts'
 import type { ClusterConfiguration, Greeting } from '../membership/hello.ts'
@@ -36,6 +35,7 @@ import { Recognition } from '../membership/recognition.ts'
 import type { Rings } from '../membership/rings.ts'
 import { Rpc } from '../membership/rpc.ts'
 import { ServerClocks } from '../membership/server-clocks.ts'
+import { ViewPolling } from '../membership/view-polling.ts'
 import type { StoredSums } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
 import { Rooms } from '../presence/rooms.ts'
@@ -143,7 +143,7 @@ export abstract class CommonPeer implements Routing {
   readonly rpc: Rpc
   readonly neighbourhood: Neighbourhood
   readonly membership: Membership
-  readonly clientViews: ClientViews
+  readonly viewPolling: ViewPolling
   readonly recognition: Recognition
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly affinity: Affinity | undefined
@@ -174,7 +174,7 @@ export abstract class CommonPeer implements Routing {
     this.rpc = new Rpc(this)
     this.neighbourhood = new Neighbourhood(this, options)
     this.membership = new Membership(this, options)
-    this.clientViews = new ClientViews(this)
+    this.viewPolling = new ViewPolling(this)
     this.recognition = new Recognition(this)
     this.affinity = own.durable ? undefined : new Affinity()
     this.reads = new OpenReads(this)
@@ -393,14 +393,6 @@ export abstract class CommonPeer implements Routing {
 
   isLeaving(): boolean {
     return this.status === 'leaving'
-  }
-
-  /**
-   * True for so many siblings that a copy may have refused further ones, which a reader would then
-   * miss.
-   */
-  mayHaveRefused(siblings: number): boolean {
-    return siblings > this.heldSiblingsMax / 2
   }
 
   isClosed(): boolean {

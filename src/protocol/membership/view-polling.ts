@@ -8,14 +8,14 @@ import { Machine } from '../machine/io.ts'
 /** The time between a client's own comparisons. */
 const compareEveryMs = 60_000
 
-export interface ClientViewsParts {
+export interface ViewPollingParts {
   readonly gate: { readonly isClient: boolean }
   readonly membership: { readonly knowsMembers: boolean }
   readonly time: { readonly graceMs: number }
   readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
 }
 
-export class ClientViews extends Machine<ClientViewsParts> {
+export class ViewPolling extends Machine<ViewPollingParts> {
   #comparedMs = Number.NEGATIVE_INFINITY
 
   /** True if this peer should use its turn to compare views with this neighbour. */
