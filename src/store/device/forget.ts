@@ -20,6 +20,11 @@ import type { AskParts } from './tab-parts.ts'
 import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
 
 const lookEveryMs = 50
+/**
+ * How long batches and clears prolong the wait once the calls before `forget` have ended. One may
+ * have waited in its tab behind those. But an app that saves every second would never let it end.
+ */
+const laterCallsMs = 60_000
 
 /** A running peer whose data is to be deleted. */
 export interface Forgetting extends CountedPeer {
@@ -156,10 +161,13 @@ function waitingFor(
   let untilMs = clock.monotonicMs() + timeoutMs
   let fewestUnsent = Infinity
   let { steps } = calls
+  const hasEarlierCalls = own.sync.stillUnderWay()
+  let stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
   const look = async (): Promise<void> => {
     await parts.count()
     own.mustRun()
-    if (calls.steps > steps) fewestUnsent = Infinity
+    if (hasEarlierCalls()) stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
+    if (calls.steps > steps && clock.monotonicMs() < stepsCountUntilMs) fewestUnsent = Infinity
     steps = calls.steps
     const unsent =
       own.sync.underWay().length +

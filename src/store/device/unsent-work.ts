@@ -14,7 +14,7 @@ export interface CountedPeer {
   readonly run: Run
   readonly outbox: Outbox
   /** A batch first reads all its keys, and only then enters the outbox. */
-  readonly sync: Pick<SyncStates, 'underWay'>
+  readonly sync: Pick<SyncStates, 'underWay' | 'stillUnderWay'>
 }
 
 /** All that a sign-out deletes. */

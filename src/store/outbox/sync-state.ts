@@ -134,6 +134,14 @@ export class SyncStates {
     return [...this.#savingWrites().map(({ name }) => name), ...[...this.#clears.keys()].flat()]
   }
 
+  /** Returns a check that any of the calls that are under way now has not ended. */
+  stillUnderWay(): () => boolean {
+    const [last, clears] = [this.#calls, [...this.#clears.keys()]]
+    return () =>
+      [...this.#saving].some(([call]) => call <= last) ||
+      clears.some(clear => this.#clears.has(clear))
+  }
+
   /** Resolves when other peers have all writes, or when one of the signals aborts. */
   async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()

@@ -122,6 +122,22 @@ describe('forget() while a call of many writes is under way', () => {
     ])
   })
 
+  test('gives up on a device that is cut off, although its app keeps beginning batches', async () => {
+    const { cluster, device } = await slowDevice()
+    await cutOff(cluster, device)
+    let batches = 0
+    const outcome = await cluster.ask(device, peer => {
+      const autosave = (): void => {
+        void peer.batch(batch => batch.put(notesOf(peer), String(batches++), 'note'))
+        if (batches < 100) cluster.time.after(2000, autosave)
+      }
+      autosave()
+      return peer.forget().catch((error: unknown) => error)
+    })
+    expect(outcome).toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+    expect(batches).toBeLessThan(100)
+  })
+
   test('waits for a clear, and for the batch behind it', async () => {
     const { cluster, device } = await slowDevice()
     await cluster.ask(device, importAll)
