@@ -274,7 +274,7 @@ export class Screen {
           this.#isUnstored(shown.get(edit)) ||
           this.#mayHaveFailedUnheard(edit) ||
           this.#goesWithOwnEdit(edit, missing, shown) ||
-          this.#wasReadAway(edit, shown.get(edit)) ||
+          this.#mayBeReplacedByRead(edit, shown.get(edit)) ||
           isExcused(shown.get(edit), [edit, ...cameWith(edit)], !this.#mayDisappear(edit))
         )
     )
@@ -366,9 +366,9 @@ export class Screen {
   /**
    * Ben's browser has sent his edit to this device while it could reach no server, and has then been
    * cut off. If this device reads the entry while the screen is closed, the servers' answer replaces
-   * its copy.
+   * its copy. An edit stands for that read, because it begins with one.
    */
-  #wasReadAway(edit: Edit, shownAtMs = Infinity): boolean {
+  #mayBeReplacedByRead(edit: Edit, shownAtMs = Infinity): boolean {
     const { edits } = this.#scene
     const untilMs = Math.min(this.#openedAtMs, receivedAtMs(edit))
     const hasRead = ({ device, calledAtMs }: Edit): boolean =>

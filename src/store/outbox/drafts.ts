@@ -14,9 +14,9 @@ export class Drafts {
   }
 
   /**
-   * Stores a write whose final form depends on an answer of the owners. It is neither shown nor
-   * sent, and the final form takes its place. If the run ends before, the next one finds the draft
-   * as an ordinary entry.
+   * Stores a write whose final form depends on an answer of the owners. It is not sent, and is not
+   * in the local view: only the calling tab shows the edit meanwhile. The final form takes its
+   * place. If the run ends before, the next one finds the draft as an ordinary entry.
    */
   store(write: Write, calls: readonly TabCall[]): OutboxEntry {
     const draft = this.#steps.maker.entryOf(write)
