@@ -1,5 +1,5 @@
 /** Planted bugs of graves, of a peer's return from a long absence, and of a rebuilt cluster. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const graves = 'simulated/scenarios/graves.test.ts'
 const longAbsence = 'simulated/scenarios/long-absence.test.ts'

@@ -1,5 +1,5 @@
 /** Planted bugs of what a grant covers, of taking it back, and of quotas. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const cutoffs = 'simulated/scenarios/cutoffs.test.ts'
 const hostile = 'simulated/scenarios/hostile-client.test.ts'

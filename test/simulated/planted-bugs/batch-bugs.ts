@@ -1,5 +1,5 @@
 /** The planted bugs of batches, of the order of awaited writes, and of `until: 'saved here'`. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/scenarios/batches.test.ts'
 const tableTest = 'unit/bindings/tanstack.test.ts'

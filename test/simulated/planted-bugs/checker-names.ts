@@ -1,8 +1,7 @@
 /** Names the checker that a problem came from, by the form of its text. */
 import { checkers as ofDevices } from '../../../src/simulation/devices/scene.ts'
 
-const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
-  ...Object.entries(ofDevices).map(([word, name]) => [new RegExp(`^${word}: at`), name] as const),
+const ofOtherRuns = [
   [/^NOT-ONCE: at/, 'accepted work is lost or doubled'],
   [/^CHANGED: at/, 'a cancelled sign-out has changed something'],
   [/^SWALLOWED: at/, 'a bound field loses a letter'],
@@ -72,6 +71,13 @@ const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/did not come up/, 'cluster does not come up'],
   [/broke:/, 'a peer broke'],
   [/did not end|process ended/, 'the run does not end']
+] as const
+
+export type CheckerName = (typeof ofOtherRuns)[number][1]
+
+const checkers: readonly (readonly [pattern: RegExp, name: string])[] = [
+  ...Object.entries(ofDevices).map(([word, name]) => [new RegExp(`^${word}: at`), name] as const),
+  ...ofOtherRuns
 ]
 
 /** Names of all checkers that `problems` came from, each once. */

@@ -1,13 +1,12 @@
 /** A planted bug for each check of the day in the life. */
-import type { PlantedBug } from './planted-bugs.ts'
+import { lineOf, type PlantedBug } from './planted-bug.ts'
+import { ruleBugs } from './rule-bugs.ts'
 
 export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'refused-action-is-tidied-away',
     breaks: 'an action is neither carried out nor listed as refused',
-    file: 'bindings/actions/page.ts',
-    find: 'answer !== undefined && answer.refusal === undefined',
-    replace: 'answer !== undefined',
+    ...lineOf(ruleBugs, 'inbox-trimmed-of-refusals'),
     day: true,
     check: 'NOT-ONCE'
   },

@@ -3,8 +3,8 @@
  * least one, which counts as found only if that very check fails. Most are crude on purpose, so
  * that many seeds find them.
  */
-import type { PlantedBug } from './planted-bugs.ts'
-import { lineOf } from './view-bugs.ts'
+import { lineOf, type PlantedBug } from './planted-bug.ts'
+import { viewBugs } from './view-bugs.ts'
 
 const editor = 'store/collections/editor.ts'
 const openCalls = 'store/tabs/open-calls.ts'
@@ -37,7 +37,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'reload-loses-the-download',
     breaks: 'a download that was broken begins with its first page again',
-    ...lineOf('download-starts-over'),
+    ...lineOf(viewBugs, 'download-starts-over'),
     check: 'RESTARTED'
   },
   {
@@ -99,7 +99,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'overdue-stays-on-screen',
     breaks: 'offline, a screen keeps a value after its time',
-    ...lineOf('overdue-stays-live'),
+    ...lineOf(viewBugs, 'overdue-stays-live'),
     check: 'OVERDUE'
   }
 ]

@@ -1,5 +1,5 @@
 /** Planted bugs in how a tab makes and shows an edit. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const attempts = 'unit/store/data-types/attempts.test.ts'
 const requestIds = 'simulated/scenarios/request-ids.test.ts'

@@ -6,10 +6,13 @@
 import { excuses } from '../../../src/simulation/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
 import { excuses as ruleExcuses } from '../rules/rules-run.ts'
-import type { PlantedBug } from './planted-bugs.ts'
-import { lineOf } from './view-bugs.ts'
+import { outboxBugs } from './outbox-bugs.ts'
+import { lineOf, type PlantedBug } from './planted-bug.ts'
+import { ruleBugs } from './rule-bugs.ts'
+import { viewBugs } from './view-bugs.ts'
 
 const takenBack = 'shown by a watch, and taken back'
+const leavesScreen = 'an action leaves the screen'
 const cuts = ['partition-halves', 'partition-one'] as const
 
 const oneIsMajority = {
@@ -72,10 +75,7 @@ const ofDevices: readonly PlantedBug[] = [
     beside: excuses.secondCopy,
     name: 'repeated-write-is-back',
     breaks: 'any write whose acknowledgement is lost comes back after its delete',
-    file: 'store/outbox/entry-row.ts',
-    find: 'new OutboxEntry(number, row, row.madeAtMs)',
-    replace:
-      'new OutboxEntry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
+    ...lineOf(outboxBugs, 'new-id-after-reload'),
     faults: ['lost-answers', 'reload'],
     check: 'UNDELETED'
   },
@@ -91,7 +91,7 @@ const ofDevices: readonly PlantedBug[] = [
     beside: excuses.staleOwner,
     name: 'range-with-a-hole',
     breaks: 'offline, a range with a hole before its newest item is called whole',
-    ...lineOf('new-item-outdates-nothing'),
+    ...lineOf(viewBugs, 'new-item-outdates-nothing'),
     check: 'HOLE'
   },
   {
@@ -136,9 +136,7 @@ const ofTabs: readonly PlantedBug[] = [
     beside: excuses.lateEdit,
     name: 'new-value-revives-late-edit',
     breaks: 'any new value brings back a late edit of the one that has expired',
-    file: 'core/versions/overdue.ts',
-    find: 'isAlive(other) && renews(other, sibling)',
-    replace: 'isAlive(other)',
+    ...lineOf(viewBugs, 'overdue-sibling-revived'),
     check: 'OVERDUE'
   },
   {
@@ -169,7 +167,7 @@ const ofRules: readonly PlantedBug[] = [
     breaks: 'two callers of agree both win as soon as an owner has missed a write',
     ...oneIsMajority,
     faults: cuts,
-    check: 'DISAGREED'
+    check: 'two callers of agree both win'
   },
   {
     beside: ruleExcuses.thinned,
@@ -177,16 +175,14 @@ const ofRules: readonly PlantedBug[] = [
     breaks: 'an action is decided on an old value as soon as an owner has missed a write',
     ...oneIsMajority,
     faults: cuts,
-    check: 'OUT OF ORDER'
+    check: 'an action is decided on an old value'
   },
   {
     beside: ruleExcuses.unstored,
     name: 'answer-outruns-its-effect',
     breaks: 'an action leaves the screen before its effect has come, although no disk has failed',
-    file: 'bindings/actions/answers.ts',
-    find: 'value.changed.length === 0',
-    replace: 'value.changed.length >= 0',
-    check: 'FLICKER'
+    ...lineOf(ruleBugs, 'answer-before-effect'),
+    check: leavesScreen
   },
   {
     beside: ruleExcuses.misdated,
@@ -197,7 +193,7 @@ const ofRules: readonly PlantedBug[] = [
     find: 'this.#session?.ended.abort()',
     replace:
       'this.#session?.ended.abort(); for (const { key } of this.watched.items.all.values()) this.watched.items.replace(key, emptyRecord)',
-    check: 'FLICKER'
+    check: leavesScreen
   }
 ]
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { withoutLongTests } from '../../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'
 import type { HuntMessage, RunKind } from './hunt.ts'
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 import type { Planting } from './planting.ts'
 
 const script = fileURLToPath(new URL('hunt.ts', import.meta.url))

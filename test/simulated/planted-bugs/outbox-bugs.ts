@@ -1,5 +1,5 @@
 /** The planted bugs of a device's outbox. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/scenarios/outbox.test.ts'
 const byOldWrites = 'simulated/scenarios/old-writes.test.ts'

@@ -14,7 +14,8 @@ import { excuses as ruleExcuses } from '../rules/rules-run.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, isOfCheck, runKindOf, seedThatFinds } from './hunters.ts'
-import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
+import { plantedBugs } from './planted-bugs.ts'
 import { occurrences, plant, type Planting } from './planting.ts'
 
 const timeoutMs = 120_000

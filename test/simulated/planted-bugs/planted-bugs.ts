@@ -7,7 +7,6 @@
  * although its write failed; one damaged row causes the loss of others; a copy whose actor was
  * truncated restarts its counter; epochs are leased twice.
  */
-import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
 import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
 import { batchBugs } from './batch-bugs.ts'
@@ -16,42 +15,12 @@ import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { teamBugs } from './team-bugs.ts'
 import { textBugs } from './text-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
-
-export interface PlantedBug {
-  readonly name: string
-  readonly breaks: string
-  /** File below `src/`. */
-  readonly file: string
-  /** Text that occurs exactly once in the file. */
-  readonly find: string
-  readonly replace: string
-  /** The test below `test/` that finds the bug, if seeds rarely reach it. */
-  readonly foundBy?: string
-  /** True for a bug that the runs with users' devices find. */
-  readonly devices?: boolean
-  /** True for a bug that the runs with tabs find. */
-  readonly tabs?: boolean
-  /** True for a bug that the day in the life finds (`test/simulated/day`). */
-  readonly day?: boolean
-  /** True if only a day with teams finds it. */
-  readonly teams?: boolean
-  /** True for a bug that the runs with rules find (`test/simulated/rules`). */
-  readonly rules?: boolean
-  /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
-  readonly faults?: readonly FaultKind[]
-  /**
-   * The check that must find it: the word with which its problems begin, or its name in
-   * `checker-names.ts`. Without one, any failure counts.
-   */
-  readonly check?: string
-  /** The excuse that must not hide it. */
-  readonly beside?: string
-}
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...absenceBugs,
@@ -154,14 +123,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'core/versions/overdue.ts',
     find: 'name === undefined',
     replace: 'name === undefined || wallTime > 0',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
-  },
-  {
-    name: 'overdue-sibling-revived',
-    breaks: 'a late edit brings an overdue value back into a new one',
-    file: 'core/versions/overdue.ts',
-    find: 'isAlive(other) && renews(other, sibling)',
-    replace: 'isAlive(other)',
     foundBy: 'simulated/scenarios/expiry.test.ts'
   },
   {

@@ -1,5 +1,5 @@
 /** The planted bugs of rooms, and of the news that clients get. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/scenarios/presence.test.ts'
 const underFaults = 'simulated/scenarios/presence-under-faults.test.ts'

@@ -1,5 +1,5 @@
 /** The planted bugs of `agree`, of actions and of derived lists. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/rules/rules.test.ts'
 const foundByTrap = 'simulated/rules/traps.test.ts'

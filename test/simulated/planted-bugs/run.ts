@@ -24,7 +24,8 @@ import { firstSeedWithTeams } from '../day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
-import { plantedBugs, type PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
+import { plantedBugs } from './planted-bugs.ts'
 import { compilerErrors, plant, type Planting } from './planting.ts'
 
 const { values } = parseArgs({

@@ -1,5 +1,5 @@
 /** A planted bug for each check of teams in the day in the life, and for own entries. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const bugs: readonly PlantedBug[] = [
   {
@@ -79,8 +79,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'cut-off-call-stays-half-done',
     breaks: 'a back end is killed in its own call, and the lists never say what the roster says',
     file: 'bindings/teams/unsettled.ts',
-    find: 'await memberships.settleAll(team)',
-    replace: 'void team',
+    find: 'memberships.settleAll(team)',
+    replace: 'Promise.resolve(void team)',
     foundBy: 'simulated/bindings/teams.test.ts'
   },
   {

@@ -1,5 +1,5 @@
 /** The planted bugs of shared text. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/bindings/yjs-under-faults.test.ts'
 

@@ -1,5 +1,5 @@
 /** The planted bugs of a device's confirmed state, and of the watches that keep it up to date. */
-import type { PlantedBug } from './planted-bugs.ts'
+import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/scenarios/local-view.test.ts'
 const onDisk = 'nodejs/store/kept-copies.test.ts'
@@ -162,6 +162,14 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'overdue-sibling-revived',
+    breaks: 'a late edit brings an overdue value back into a new one',
+    file: 'core/versions/overdue.ts',
+    find: 'isAlive(other) && renews(other, sibling)',
+    replace: 'isAlive(other)',
+    foundBy: 'simulated/scenarios/expiry.test.ts'
+  },
+  {
     name: 'overdue-stays-live',
     breaks: 'offline, a live view keeps a value after its time',
     file: 'store/watch/watched-items.ts',
@@ -259,9 +267,3 @@ export const viewBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/scenarios/teammates.test.ts'
   }
 ]
-
-/** The change of a bug that has a test of its own, and that users must notice too. */
-export function lineOf(name: string): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
-  const { file, find, replace } = viewBugs.find(bug => bug.name === name) as PlantedBug
-  return { file, find, replace }
-}

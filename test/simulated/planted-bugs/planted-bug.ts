@@ -1,0 +1,46 @@
+/** What the lists of planted bugs are made of. `planted-bugs.ts` joins the lists. */
+import type { checkers } from '../../../src/simulation/devices/scene.ts'
+import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
+import type { DayCheck } from '../day/scene.ts'
+import type { CheckerName } from './checker-names.ts'
+
+export interface PlantedBug {
+  readonly name: string
+  readonly breaks: string
+  /** File below `src/`. */
+  readonly file: string
+  /** Text that occurs exactly once in the file. */
+  readonly find: string
+  readonly replace: string
+  /** The test below `test/` that finds the bug, if seeds rarely reach it. */
+  readonly foundBy?: string
+  /** True for a bug that the runs with users' devices find. */
+  readonly devices?: boolean
+  /** True for a bug that the runs with tabs find. */
+  readonly tabs?: boolean
+  /** True for a bug that the day in the life finds (`test/simulated/day`). */
+  readonly day?: boolean
+  /** True if only a day with teams finds it. */
+  readonly teams?: boolean
+  /** True for a bug that the runs with rules find (`test/simulated/rules`). */
+  readonly rules?: boolean
+  /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
+  readonly faults?: readonly FaultKind[]
+  /**
+   * The check that must find it: the word with which its problems begin, or its name in
+   * `checker-names.ts`. Without one, any failure counts.
+   */
+  readonly check?: keyof typeof checkers | DayCheck | CheckerName
+  /** The excuse that must not hide it. */
+  readonly beside?: string
+}
+
+/** The change of a bug that has a test of its own, for a run that must find it too. */
+export function lineOf(
+  bugs: readonly PlantedBug[],
+  name: string
+): Pick<PlantedBug, 'file' | 'find' | 'replace'> {
+  const bug = bugs.find(each => each.name === name)
+  if (bug === undefined) throw new Error(`That list has no planted bug ${name}.`)
+  return { file: bug.file, find: bug.find, replace: bug.replace }
+}
