@@ -4,11 +4,10 @@
  */
 import { cutoffGraceMs } from '../../core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { until } from '../../support/live.ts'
-import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
 import { utf8 } from '../../support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { listOf, randomDigits } from './ids.ts'
+import { finishLeftWork, type Worker } from './left-work.ts'
 import type { Memberships } from './memberships.ts'
 import { erasingOf } from './stored.ts'
 import type { ServeTeamsOptions } from './types.ts'
@@ -21,47 +20,26 @@ export type NamesUnder = (
   signal: AbortSignal
 ) => AsyncIterable<Uint8Array>
 
-export interface EraserParts extends Pick<ServeTeamsOptions, 'files'> {
+export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {
   readonly memberships: Memberships
   readonly namesUnder: NamesUnder
-  readonly onError: (error: unknown) => void
-  readonly signal: AbortSignal
 }
 
 /** A member's ticket counts for a moment longer, and her last writes are then on their way. */
 export const lastWritesMs: number = cutoffGraceMs + 1000
-const backoff = { firstMs: 2000, longestMs: 300_000 }
 
 /** Runs until the signal aborts, and never rejects. */
-export async function eraseDeletedTeams(parts: EraserParts): Promise<void> {
-  const { memberships, signal, onError } = parts
-  const waiting = erasingOf(memberships.peer).live()
-  signal.addEventListener(
-    'abort',
-    waiting.subscribe(() => undefined)
+export function eraseDeletedTeams(parts: EraserParts): Promise<void> {
+  const { memberships } = parts
+  return finishLeftWork(
+    {
+      list: erasingOf(memberships.peer),
+      begin: team => close(memberships, team),
+      waitMs: lastWritesMs,
+      finish: team => erase(parts, team)
+    },
+    parts
   )
-  const attempt = (work: Promise<void>): Promise<boolean> =>
-    work.then(
-      () => true,
-      (error: unknown) => {
-        if (!signal.aborted) onError(error)
-        return false
-      }
-    )
-  for (let failures = 0; ;) {
-    await until(waiting, ({ entries }) => entries.length > 0, signal)
-    const teams = waiting.snapshot().entries.map(({ id }) => id)
-    const closed: string[] = []
-    for (const team of teams)
-      if (!signal.aborted && (await attempt(close(memberships, team)))) closed.push(team)
-    await pause(realSurroundings, lastWritesMs, signal)
-    let erased = 0
-    for (const team of closed) if (!signal.aborted && (await attempt(erase(parts, team)))) erased++
-    if (signal.aborted) return
-    failures = erased === teams.length ? 0 : failures + 1
-    if (failures > 0)
-      await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
-  }
 }
 
 /** After a crash some members may be left, and after a restore the roster may lack the delete. */
@@ -74,7 +52,6 @@ async function erase(parts: EraserParts, team: string): Promise<void> {
   const { peer, rules } = parts.memberships
   for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
   await parts.memberships.forget(team)
-  await erasingOf(peer).delete(team, null, { force: true })
 }
 
 /** Erases all that a grant for `group` covers: its list, its subgroups, shared text and files. */
