@@ -7,6 +7,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { median } from '../setup/table.ts'
 
 const { values } = parseArgs({
   options: {
@@ -30,8 +31,7 @@ for (let round = 0; round < Number(values.rounds); round++)
       ((samples[row] ??= {})[name] ??= []).push(figure)
   }
 
-const medianOf = (figures: readonly number[]): number =>
-  Number(figures.toSorted((a, b) => a - b)[figures.length >> 1]?.toFixed(1))
+const medianOf = (figures: readonly number[]): number => Number(median(figures).toFixed(1))
 const mapped = <From, To>(all: Record<string, From>, map: (each: From) => To): Record<string, To> =>
   Object.fromEntries(Object.entries(all).map(([name, each]) => [name, map(each)]))
 console.table(mapped(samples, row => mapped(row, medianOf)))

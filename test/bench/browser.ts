@@ -16,6 +16,7 @@ import { freePorts } from '../../src/cli/start/listen.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
 import { PeerProcess } from '../setup/peer-process.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
+import { median } from '../setup/table.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from './browser/bare-browser.ts'
 import type { benchmark, Rate } from './browser/page.ts'
 
@@ -128,8 +129,7 @@ async function inTurns(contenders: Contenders, number: number): Promise<readonly
   const figures = (name: string, figure: keyof Rate): number[] =>
     samples.get(name)?.map(rate => rate[figure]) ?? []
   const sum = (list: readonly number[]): number => list.reduce((a, b) => a + b, 0)
-  const median = (list: readonly number[]): number =>
-    Number(list.toSorted((a, b) => a - b)[list.length >> 1]?.toFixed(1))
+  const medianOf = (list: readonly number[]): number => Number(median(list).toFixed(1))
   const perSecond = (name: string): number =>
     (1000 * sum(figures(name, 'count'))) / sum(figures(name, 'tookMs'))
   const slower = Math.min(perSecond('data channel alone'), perSecond('IndexedDB alone'))
@@ -137,8 +137,8 @@ async function inTurns(contenders: Contenders, number: number): Promise<readonly
     '': name,
     'at once': number,
     'per second': Math.round(perSecond(name)),
-    'p50 ms': median(figures(name, 'p50Ms')),
-    'p99 ms': median(figures(name, 'p99Ms')),
+    'p50 ms': medianOf(figures(name, 'p50Ms')),
+    'p99 ms': medianOf(figures(name, 'p99Ms')),
     'of the slower part': Number((perSecond(name) / slower).toFixed(2))
   }))
 }

@@ -17,6 +17,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { createPeer, type Peer } from '../../src/entry/nodejs.ts'
+import { median } from '../setup/table.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -58,8 +59,7 @@ async function compare(): Promise<void> {
       ]
       console.log(`round ${round}`.padEnd(13), ...cells)
     }
-    const median = ratios.toSorted((a, b) => a - b).at(ratios.length >> 1)
-    console.log('median'.padEnd(36), median?.toFixed(2).padStart(7))
+    console.log('median'.padEnd(36), median(ratios).toFixed(2).padStart(7))
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -1,15 +1,15 @@
 /**
  * `npm run bench -- pages [--items 10000] [--rounds 3] [--only dynamesh,rendered,yjs,…]
- * [--steps far,phone,reads,days,slow] [--beside COMMIT]`: what a list costs a real page, beside Yjs,
- * TinyBase and Dexie. `--beside` adds the page and the server of another commit of dynamesh. Times
- * are CPU time of the main thread. The contenders take turns, and each figure is the median of its
- * rounds.
+ * [--steps far,phone,reopen,reads,days,slow] [--beside COMMIT]`: what a list costs a real page,
+ * beside Yjs, TinyBase, PouchDB and Dexie. `--beside` adds the page and the server of another commit
+ * of dynamesh. Times are CPU time of the main thread. The contenders take turns, and each figure is
+ * the median of its rounds.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { printTable } from '../setup/table.ts'
+import { printMedians } from '../setup/table.ts'
 import { servers } from './pages/servers.ts'
 import type { Contender } from './pages/site.ts'
 import { figures, measure, steps, type Figures } from './pages/visits.ts'
@@ -43,20 +43,10 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   }
 }
 
-const shown = (value: number | undefined): string =>
-  value?.toLocaleString(
-    'en',
-    value < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 }
-  ) ?? ''
-const medianOf = (rounds: readonly Figures[], figure: keyof Figures): number | undefined =>
-  rounds.flatMap(each => each[figure] ?? []).sort((a, b) => a - b)[rounds.length >> 1]
-
-printTable(
-  [`${shown(Number(values.items))} items`, ...contenders.map(titleOf)],
-  Object.entries(figures).map(([figure, title]) => [
-    title,
-    ...Array.from(results.values(), rounds => shown(medianOf(rounds, figure as keyof Figures)))
-  ])
+printMedians(
+  `${values.items} items`,
+  figures,
+  Array.from(results, ([contender, rounds]) => [titleOf(contender), rounds])
 )
 if (contenders.some(({ name }) => name === 'rendered'))
   console.log('"rendered" is dynamesh with its first rows in the HTML. The others could do so too.')

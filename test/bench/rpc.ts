@@ -16,6 +16,7 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { median } from '../setup/table.ts'
 import { openClient, type Client } from './rpc/client.ts'
 import { serve } from './rpc/server.ts'
 import { ways, type Way } from './rpc/wire.ts'
@@ -76,10 +77,6 @@ async function measure(
     }
   }
   return new Map([...samples].map(([key, rates]) => [key, median(rates)]))
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0
 }
 
 function print(rates: ReadonlyMap<string, number>): void {

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { median } from '../setup/table.ts'
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '15' }, beside: { type: 'string' } }
@@ -55,8 +56,7 @@ async function commandsOf(build: string, program: string): Promise<readonly Cont
   ]
 }
 
-const medianMs = ({ timesMs }: Contender): number =>
-  timesMs.toSorted((a, b) => a - b)[timesMs.length >> 1] ?? 0
+const medianMs = ({ timesMs }: Contender): number => median(timesMs)
 
 try {
   const empty: Contender = { name: 'empty Node.js', words: ['-e', '0'], timesMs: [] }

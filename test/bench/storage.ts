@@ -15,6 +15,7 @@ import { ClassicLevel } from 'classic-level'
 import { filesystemStorage } from '../../src/adapters/filesystem/filesystem-storage.ts'
 import { memoryStorage } from '../../src/adapters/memory/memory-storage.ts'
 import type { Storage } from '../../src/ports/storage.ts'
+import { median } from '../setup/table.ts'
 
 const VALUE_BYTES = 200
 const ROUNDS = 5
@@ -148,10 +149,6 @@ function freshKey(): Uint8Array {
 
 function valueAt(index: number): Uint8Array {
   return values[index % values.length] as Uint8Array
-}
-
-function median(numbers: readonly number[]): number {
-  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] as number
 }
 
 function column(value: number, width: number): string {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { authorityOf, createKey, startServer } from '../../src/entry/server.ts'
 import { defineTeams } from '../../src/entry/teams.ts'
+import { median } from '../setup/table.ts'
 
 const names = ['cards', 'comments', 'labels', 'votes', 'pages', 'events', 'expenses', 'messages']
 const all = (access: 'own' | 'write') => Object.fromEntries(names.map(name => [name, access]))
@@ -32,8 +33,7 @@ async function timed(rounds: number, work: (round: number) => Promise<unknown>):
     times.push(performance.now() - beganMs)
   }
   const { user, system } = process.cpuUsage(before)
-  const median = times.toSorted((a, b) => a - b)[Math.floor(rounds / 2)] ?? 0
-  return [median, (user + system) / 1000 / rounds].map(ms => ms.toFixed(1))
+  return [median(times), (user + system) / 1000 / rounds].map(ms => ms.toFixed(1))
 }
 
 async function ask(path: string, method: string, status: number): Promise<string> {

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { createPeer, type Peer } from '../../src/entry/nodejs.ts'
+import { quantile } from '../setup/table.ts'
 
 const { values } = parseArgs({
   options: {
@@ -25,8 +26,7 @@ const [peerCount, keyCount, writeCount] = [
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-watch-'))
 const quietMs = 10_000
 
-const quantile = (times: readonly number[], share: number): string =>
-  (times.toSorted((a, b) => a - b)[Math.floor(times.length * share)] ?? 0).toFixed(1)
+const msAt = (times: readonly number[], share: number): string => quantile(times, share).toFixed(1)
 
 async function cluster(): Promise<readonly Peer[]> {
   const peers: Peer[] = []
@@ -83,10 +83,10 @@ try {
   }
   console.table({
     'from the put to the callback': {
-      'p50 ms': quantile(told, 0.5),
-      'p99 ms': quantile(told, 0.99)
+      'p50 ms': msAt(told, 0.5),
+      'p99 ms': msAt(told, 0.99)
     },
-    'the put alone': { 'p50 ms': quantile(put, 0.5), 'p99 ms': quantile(put, 0.99) }
+    'the put alone': { 'p50 ms': msAt(put, 0.5), 'p99 ms': msAt(put, 0.99) }
   })
   console.log(
     `${keys.length} watched keys at rest: ${((gets * 1000) / quietMs).toFixed(1)} reads a second; ${peerCount} peers take ${((user + system) / quietMs / 10).toFixed(1)} % of a core`

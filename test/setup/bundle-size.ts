@@ -1,8 +1,8 @@
 /**
- * What the exports of a file add to an app that Vite bundles: minified, and each chunk gzipped by
- * itself.
+ * What the exports of a file add to an app that Vite bundles: minified, and each chunk compressed
+ * by itself.
  */
-import { join } from 'node:path'
+import { resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build, type Rolldown } from 'vite'
 import { projectFolder } from './project.ts'
@@ -23,9 +23,13 @@ export interface Size {
 export const sizedApp = 'test/setup/sized-app.ts'
 export const budgetBytes = { firstDraw: 91_000, core: 12_000 } as const
 
-export async function bundleSize(file: string, what: 'ours' | 'with dependencies'): Promise<Size> {
+export async function bundleSize(
+  file: string,
+  what: 'ours' | 'with dependencies',
+  compress = (code: string): Uint8Array => gzipSync(code, { level: 9 })
+): Promise<Size> {
   const external = what === 'ours' ? /^[^./\0]/ : /^(react|yjs|y-protocols\/.*|@tanstack\/db)$/
-  const input = join(projectFolder, file)
+  const input = resolve(projectFolder, file)
   const { output } = (await build({
     configFile: false,
     logLevel: 'error',
@@ -47,7 +51,7 @@ export async function bundleSize(file: string, what: 'ours' | 'with dependencies
   const first = loadedBy(chunks.filter(({ isEntry }) => isEntry))
   const client = loadedBy([...first, ...chunks.filter(({ name }) => name === 'browser-engine')])
   const bytes = (some: readonly Rolldown.OutputChunk[]): number =>
-    some.reduce((sum, { code }) => sum + gzipSync(code, { level: 9 }).length, 0)
+    some.reduce((sum, { code }) => sum + compress(code).length, 0)
   return {
     first: bytes(first),
     all: bytes(chunks),

@@ -15,3 +15,30 @@ export function printTable(header: readonly string[], rows: readonly (readonly s
 export function asPercent(ratio: number): string {
   return `${(ratio * 100).toFixed(1)} %`
 }
+
+/** The value that this share of all values lies below. `NaN` if there is none. */
+export function quantile(values: readonly number[], share: number): number {
+  const at = Math.min(Math.floor(values.length * share), values.length - 1)
+  return values.toSorted((a, b) => a - b)[at] ?? NaN
+}
+
+export const median = (values: readonly number[]): number => quantile(values, 0.5)
+
+/** A row for each figure that was measured, and a column with the medians of each contender. */
+export function printMedians<Figure extends string>(
+  corner: string,
+  titles: Readonly<Record<Figure, string>>,
+  columns: readonly (readonly [name: string, rounds: readonly Partial<Record<Figure, number>>[]])[]
+): void {
+  const shown = (value: number): string =>
+    value.toLocaleString(
+      'en',
+      value < 10 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 }
+    )
+  const rows = (Object.keys(titles) as Figure[]).flatMap(figure => {
+    const cells = columns.map(([, rounds]) => median(rounds.map(round => round[figure] ?? NaN)))
+    if (cells.every(Number.isNaN)) return []
+    return [[titles[figure], ...cells.map(cell => (Number.isNaN(cell) ? '' : shown(cell)))]]
+  })
+  printTable([corner, ...columns.map(([name]) => name)], rows)
+}

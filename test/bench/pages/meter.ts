@@ -17,14 +17,15 @@ interface TraceEvent {
 
 export interface Spent {
   readonly cpuMs: number
-  /** Up to the task in which a page had the whole list. */
+  /** Up to the task in which a page had its first rows, and the whole list. */
+  readonly untilFirstMs: number
   readonly untilWholeMs: number
   readonly longestTaskMs: number
 }
 
 export async function spentOn(browser: BareBrowser, work: () => Promise<unknown>): Promise<Spent> {
   const events: TraceEvent[] = []
-  const kept = new Set(['RunTask', 'thread_name', 'begin', 'whole'])
+  const kept = new Set(['RunTask', 'thread_name', 'begin', 'first', 'whole'])
   const complete = Promise.withResolvers<unknown>()
   browser.on('Tracing.tracingComplete', complete.resolve)
   browser.on('Tracing.dataCollected', data => {
@@ -45,15 +46,20 @@ export async function spentOn(browser: BareBrowser, work: () => Promise<unknown>
   const markOf = (wanted: string): number | undefined =>
     events.find(({ name }) => name === wanted)?.ts
   // The start of a new tab's process is no work of its page.
-  const [begin, whole] = [markOf('begin') ?? 0, markOf('whole') ?? Infinity]
+  const begin = markOf('begin') ?? 0
   const tasks = events.filter(
     event => event.name === 'RunTask' && event.ts >= begin && mains.has(threadOf(event))
   )
   const msOf = (some: readonly TraceEvent[]): number =>
     some.reduce((sum, { tdur = 0 }) => sum + tdur, 0) / 1000
+  const msUntil = (mark: string): number => {
+    const end = markOf(mark) ?? Infinity
+    return msOf(tasks.filter(({ ts }) => ts <= end))
+  }
   return {
     cpuMs: msOf(tasks),
-    untilWholeMs: msOf(tasks.filter(({ ts }) => ts <= whole)),
+    untilFirstMs: msUntil('first'),
+    untilWholeMs: msUntil('whole'),
     longestTaskMs: tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur), 0) / 1000
   }
 }

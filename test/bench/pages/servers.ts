@@ -1,16 +1,25 @@
-/** The server of each contender. Only that of dynamesh encrypts, checks a login and uses a disk. */
+/**
+ * The server of each contender. Only that of dynamesh encrypts and checks a login, and only that of
+ * PouchDB uses a disk too.
+ */
 import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import * as decoding from 'lib0/decoding'
 import * as encoding from 'lib0/encoding'
 import { createMergeableStore } from 'tinybase'
 import { createCustomPersister } from 'tinybase/persisters'
 import { createWsServer } from 'tinybase/synchronizers/synchronizer-ws-server'
+import type { PouchDB } from 'virtual:pouchdb'
 import { WebSocket, WebSocketServer } from 'ws'
 import * as sync from 'y-protocols/sync'
 import * as Y from 'yjs'
 import * as today from '../../../src/entry/nodejs.ts'
 import { renderedEntries, renderedScript } from '../../../src/entry/rendered.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
+import { installPouchDb } from '../rivals/pouchdb.ts'
 import { cluster, itemsOf } from './items.ts'
 import type { Settings } from './screen.ts'
 import { rowsOnScreen, type Item, type Pair } from './workload.ts'
@@ -26,6 +35,8 @@ export interface Place {
 
 export interface Server {
   readonly settings: Omit<Settings, 'size'>
+  /** The files of those imports of its page that are not installed with the project. */
+  readonly modules?: Readonly<Record<string, string>>
   /** Answers a request for `/data/NAME`. */
   data?(name: string): string
   /** The first rows as HTML, read anew for each visit. */
@@ -136,6 +147,42 @@ const tinybase: Start = async (pairs, { port, outerPort }) => {
   }
 }
 
+interface PouchServer {
+  readonly PouchDB: typeof PouchDB
+  readonly express: () => { use(routes: unknown): RequestListener }
+  readonly routesOf: (databases: typeof PouchDB, options: object) => unknown
+}
+
+const pouchdb: Start = async (pairs, { folder, port, outerPort }) => {
+  const installed = installPouchDb()
+  const rival = (await import(pathToFileURL(join(installed, 'server.mjs')).href)) as PouchServer
+  mkdirSync(folder)
+  const InFolder = rival.PouchDB.defaults({ prefix: `${folder}/` })
+  const database = new InFolder<Item>('bench')
+  await database.bulkDocs(pairs.map(([id, item]) => ({ _id: id, ...item })))
+  const app = rival.express().use(rival.routesOf(InFolder, { mode: 'minimumForPouchDB' }))
+  // The page is of another origin.
+  const server = createServer((request, response) => {
+    response
+      .setHeader('access-control-allow-origin', request.headers.origin ?? '*')
+      .setHeader('access-control-allow-credentials', 'true')
+      .setHeader('access-control-allow-headers', 'content-type')
+      .setHeader('access-control-allow-methods', 'GET, POST, PUT')
+      .setHeader('access-control-max-age', '600')
+    if (request.method === 'OPTIONS') response.end()
+    else app(request, response)
+  })
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  return {
+    settings: { address: `http://127.0.0.1:${outerPort}/bench` },
+    modules: { 'virtual:pouchdb': join(installed, 'page.mjs') },
+    all: async () =>
+      (await database.allDocs({ include_docs: true })).rows.map(({ id, doc }) => [id, doc]),
+    has: id => database.get(id).then(Boolean, () => false),
+    stop: () => (server.close().closeAllConnections(), database.close())
+  }
+}
+
 const dexie: Start = async pairs => ({
   settings: { address: '' },
   data: () => JSON.stringify(pairs),
@@ -147,6 +194,7 @@ export const servers: Readonly<Record<string, Start>> = {
   rendered: (pairs, place) => dynamesh(pairs, place, true),
   yjs,
   tinybase,
+  pouchdb,
   dexie
 }
 

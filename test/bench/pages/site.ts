@@ -36,7 +36,10 @@ export async function serveSite(
   size: number,
   backEnd: Server
 ): Promise<Site> {
-  const alias = commit === undefined ? {} : { '../../../src/entry': entriesOfRelease(commit) }
+  const alias = {
+    ...(commit !== undefined && { '../../../src/entry': entriesOfRelease(commit) }),
+    ...backEnd.modules
+  }
   const { output } = (await build({
     configFile: false,
     logLevel: 'error',

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from '../browser/bare-browser.ts'
 import { countReads, timesRead } from './database-reads.ts'
+import { countWrites, writtenBytes } from './database-writes.ts'
 import { LongWay } from './long-way.ts'
 import { atRest, heapMb, spentOn, type Spent } from './meter.ts'
 import { servers, type Server } from './servers.ts'
@@ -14,11 +15,14 @@ export const figures = {
   scriptKb: 'script until the first rows, kB gzipped',
   trips: 'round trips until the first rows',
   phone: 'on a phone, until the first rows, ms by the clock',
+  reopenedFirst: 'reopened offline, until 50 rows, ms',
+  reopenedWhole: 'reopened offline, until all rows, ms',
+  reopenedTask: 'its longest task, ms',
+  reloadKb: 'a reload writes to IndexedDB, kB',
   firstVisit: 'first visit, until all is shown and stored, ms',
   heap: 'heap, MB',
   idle: 'idle, ms a second',
   secondTab: 'a second tab, ms of both',
-  offline: 'reopened offline, until all rows, ms',
   longestTask: 'longest task of those visits, ms',
   import: 'import of 5,000, ms',
   timesRead: 'times that a reopening reads the bytes of its database',
@@ -28,7 +32,7 @@ export const figures = {
 export type Figures = Readonly<Partial<Record<keyof typeof figures, number>>>
 
 /** They are taken in this order. */
-export const steps = ['far', 'phone', 'reads', 'days', 'slow'] as const
+export const steps = ['far', 'phone', 'reopen', 'reads', 'days', 'slow'] as const
 
 const [importedCount, idleSeconds, patienceMs] = [5000, 20, 600_000]
 
@@ -143,6 +147,32 @@ class User {
     return { failedCalls }
   }
 
+  /** The browser is closed after a first visit. It comes back offline, and later reloads online. */
+  async reopen(): Promise<Figures> {
+    await atRest((await this.#open(await this.#launch('reopen'), 'whole')).tab)
+    await this.quit()
+    this.#setOnline(false)
+    const reopened = await this.#visit(await this.#launch('reopen'))
+    await this.quit()
+    this.#setOnline(true)
+
+    const tab = await (await this.#launch('reopen')).open('about:blank')
+    await countWrites(tab)
+    await this.#settle(tab)
+    const bytesBefore = await writtenBytes(tab)
+    await tab.evaluate('void (bench.isOld = true)')
+    await tab.send('Page.reload', {})
+    await until('the reload', () => tab.evaluate('bench.isOld !== true'))
+    await reached(tab, 'whole')
+    await atRest(tab)
+    return {
+      reopenedFirst: reopened.untilFirstMs,
+      reopenedWhole: reopened.untilWholeMs,
+      reopenedTask: reopened.longestTaskMs,
+      reloadKb: ((await writtenBytes(tab)) - bytesBefore) / 1000
+    }
+  }
+
   /** Only a page of dynamesh can sign out, and only its database is known here. */
   async reads(): Promise<Figures> {
     const { tab: first } = await this.#open(await this.#launch('reads'), 'whole')
@@ -152,10 +182,7 @@ class User {
     this.#setOnline(false)
     const tab = await (await this.#launch('reads')).open('about:blank')
     await countReads(tab)
-    await tab.send('Page.navigate', { url: this.#stage.url })
-    await until('the page', () => tab.evaluate(`'bench' in globalThis`))
-    await reached(tab, 'whole')
-    await atRest(tab)
+    await this.#settle(tab)
     this.#setOnline(true)
     return { timesRead: await timesRead(tab) }
   }
@@ -170,11 +197,6 @@ class User {
     const second = await this.#visit(browser)
 
     await this.quit()
-    this.#setOnline(false)
-    const offline = await this.#visit(await this.#launch('near'))
-
-    await this.quit()
-    this.#setOnline(true)
     browser = await this.#launch('near')
     const imported = await this.#import(browser, (await this.#visit(browser)).tab)
     return {
@@ -182,8 +204,7 @@ class User {
       heap,
       idle: idle.cpuMs / idleSeconds,
       secondTab: second.cpuMs,
-      offline: offline.untilWholeMs,
-      longestTask: Math.max(...[first, second, offline].map(each => each.longestTaskMs)),
+      longestTask: Math.max(first.longestTaskMs, second.longestTaskMs),
       import: imported.cpuMs
     }
   }
@@ -209,10 +230,18 @@ class User {
   async #open(browser: BareBrowser, rows: 'first' | 'whole', slowdown = 1): Promise<Opened> {
     const tab = await browser.open('about:blank')
     if (slowdown > 1) await tab.send('Emulation.setCPUThrottlingRate', { rate: slowdown })
-    const askedMs = Date.now()
+    return { tab, askedMs: Date.now(), shownMs: await this.#load(tab, rows) }
+  }
+
+  async #load(tab: BareTab, rows: 'first' | 'whole'): Promise<number> {
     await tab.send('Page.navigate', { url: this.#stage.url })
     await until('the page', () => tab.evaluate(`'bench' in globalThis`))
-    return { tab, askedMs, shownMs: await reached(tab, rows) }
+    return reached(tab, rows)
+  }
+
+  async #settle(tab: BareTab): Promise<void> {
+    await this.#load(tab, 'whole')
+    await atRest(tab)
   }
 
   async #visit(browser: BareBrowser): Promise<Spent & { readonly tab: BareTab }> {

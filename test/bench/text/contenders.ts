@@ -2,14 +2,9 @@
  * dynamesh and y-websocket behind one interface. Each device reaches its server through a proxy of
  * its own, which counts the bytes.
  */
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
 import * as ownYjs from 'yjs'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { logOf } from '../../../src/core/document-log.ts'
@@ -21,6 +16,7 @@ import {
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
+import { startYServer, yClients } from '../rivals/y-websocket.ts'
 
 export interface Device {
   readonly doc: ownYjs.Doc
@@ -101,58 +97,16 @@ export async function startDynamesh(folder: string): Promise<Contender> {
   }
 }
 
-interface Rival {
-  readonly Y: typeof ownYjs
-  readonly WebSocket: unknown
-  readonly WebSocketServer: new (options: object) => import('node:net').Server
-  readonly WebsocketProvider: new (
-    ...parts: [url: string, room: string, doc: ownYjs.Doc, options: object]
-  ) => {
-    once(event: 'sync', listener: () => void): void
-    destroy(): void
-  }
-}
-
-interface RivalServer {
-  readonly setupWSConnection: (...parts: unknown[]) => void
-  readonly getPersistence: () => {
-    readonly provider: { getYDoc(name: string): Promise<ownYjs.Doc>; destroy(): Promise<void> }
-  }
-}
-
 export async function startYWebsocket(folder: string): Promise<Contender> {
-  const installed = pathToFileURL(installRival())
-  const { Y, WebSocket, WebSocketServer, WebsocketProvider } = (await import(
-    `${installed.href}/index.mjs`
-  )) as Rival
-  // The server takes its folder when its module is loaded, so each folder gets a module of its own.
-  process.env['YPERSISTENCE'] = folder
-  const utils = `${installed.href}/node_modules/@y/websocket-server/src/utils.js?${encodeURIComponent(folder)}`
-  const { setupWSConnection, getPersistence } = (await import(utils)) as RivalServer
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on(
-    'connection',
-    setupWSConnection
-  )
-  await once(server, 'listening')
+  const [{ Y, connect: connectDoc }, server] = [await yClients(), await startYServer(folder)]
   return {
     open: async () => {
-      const [proxy, doc] = [
-        await countingProxy((server.address() as AddressInfo).port),
-        new Y.Doc()
-      ]
-      const connected = async (each: ownYjs.Doc) => {
-        const made = new WebsocketProvider(`ws://127.0.0.1:${proxy.port}`, name, each, {
-          WebSocketPolyfill: WebSocket,
-          disableBc: true
-        })
-        await new Promise<void>(resolve => made.once('sync', resolve))
-        return made
-      }
-      let provider = await connected(doc)
+      const [proxy, doc] = [await countingProxy(server.port), new Y.Doc()]
+      let provider = await connectDoc(proxy.port, name, doc)
       const reopen = async (): Promise<ownYjs.Doc> => {
         const again = new Y.Doc()
         provider.destroy()
-        provider = await connected(again)
+        provider = await connectDoc(proxy.port, name, again)
         return again
       }
       const close = async (): Promise<void> => {
@@ -164,10 +118,9 @@ export async function startYWebsocket(folder: string): Promise<Contender> {
       return { ...editing(Y, doc), saved: () => setImmediate(), reopen, bytes: proxy.bytes, close }
     },
     stop: async () => {
-      const { provider } = getPersistence()
       // This waits for its writes, and compacts them.
-      const stored = await provider.getYDoc(name)
-      await provider.destroy()
+      const stored = await server.storage.getYDoc(name)
+      await server.storage.destroy()
       server.close()
       return Y.encodeStateAsUpdate(stored).length
     }
@@ -185,37 +138,6 @@ function editing(Y: typeof ownYjs, doc: ownYjs.Doc): Pick<Device, 'doc' | 'has' 
 
 function bytesOf(values: readonly Uint8Array[]): number {
   return values.reduce((sum, { length }) => sum + length, 0)
-}
-
-/** The folder is kept for the next run. */
-function installRival(): string {
-  const dependencies = {
-    yjs: '13.6.33',
-    'y-websocket': '3.1.0',
-    '@y/websocket-server': '0.1.1',
-    ws: '8.23.4'
-  }
-  const folder = join(tmpdir(), `dynamesh-y-websocket-${Object.values(dependencies).join('-')}`)
-  if (existsSync(folder)) return folder
-  const draft = `${folder}.${process.pid}`
-  const index = [
-    "* as Y from 'yjs'",
-    "{ WebSocket, WebSocketServer } from 'ws'",
-    "{ WebsocketProvider } from 'y-websocket'"
-  ]
-  mkdirSync(draft)
-  writeFileSync(join(draft, 'package.json'), JSON.stringify({ private: true, dependencies }))
-  writeFileSync(join(draft, 'index.mjs'), index.map(line => `export ${line}\n`).join(''))
-  execFileSync(
-    'npm',
-    ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
-    {
-      cwd: draft,
-      stdio: ['ignore', 2, 2]
-    }
-  )
-  renameSync(draft, folder)
-  return folder
 }
 
 async function countingProxy(

@@ -1,0 +1,100 @@
+/** The servers of `npm run bench -- busy`, and how a user's device reaches them. */
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import {
+  authorityOf,
+  createKey,
+  createPeer,
+  flag,
+  issueTicket,
+  record,
+  text
+} from '../../../src/entry/nodejs.ts'
+import { cluster, startEdges } from '../../setup/balanced-edges.ts'
+import { endWithThisProcess } from '../../setup/own-children.ts'
+import { yClients } from '../rivals/y-websocket.ts'
+
+export interface Device {
+  edit(id: string, title: string): Promise<unknown>
+  close(): Promise<unknown>
+}
+
+export interface Contender {
+  /** Those of its servers. */
+  readonly pids: readonly (number | undefined)[]
+  /** `shows` gets each title that appears in the team's list, perhaps more than once. */
+  connect(team: string, shows: (title: string) => void): Promise<Device>
+  stop(): Promise<unknown>
+}
+
+/** The servers are `dynamesh start`, and each device is a client with a ticket for its team. */
+async function dynamesh(folder: string, count: number): Promise<Contender> {
+  const key = createKey()
+  const servers = (await startEdges(folder, key, count)).map(edge => edge.process)
+  return {
+    pids: servers.map(({ pid }) => pid),
+    connect: async (team, shows) => {
+      const grants = [{ prefix: `items:${team}`, read: true, write: true }]
+      const peer = await createPeer({
+        cluster,
+        authority: authorityOf(key),
+        ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, grants }),
+        storage: 'memory',
+        listen: [],
+        join: servers.flatMap(server => server.addresses('websocket'))
+      })
+      const of = record({ title: text(), done: flag() })
+      const items = peer.collection('items', { of }).in(team)
+      items.live().subscribe(({ entries }) => entries.forEach(({ value }) => shows(value.title)))
+      return {
+        edit: (id, title) => items.update(id, item => ({ done: false, ...item, title })),
+        close: () => peer.stop()
+      }
+    },
+    stop: () => Promise.all(servers.map(server => server.end()))
+  }
+}
+
+async function yWebsocket(folder: string): Promise<Contender> {
+  const { Y, connect } = await yClients()
+  const server = fork(new URL('y-websocket-process.ts', import.meta.url), [folder])
+  endWithThisProcess(server)
+  const [port] = (await once(server, 'message')) as [number]
+  // Each provider listens for the end of this process.
+  process.setMaxListeners(0)
+  return {
+    pids: [server.pid],
+    connect: async (team, shows) => {
+      const doc = new Y.Doc()
+      const provider = await connect(port, team, doc)
+      const items = doc.getMap<{ title: string; done: boolean }>('items')
+      items.observe(({ keys }) => keys.forEach((_, id) => shows(items.get(id)?.title ?? '')))
+      return {
+        edit: async (id, title) => items.set(id, { title, done: false }),
+        close: async () => (provider.destroy(), doc.destroy())
+      }
+    },
+    stop: () => (server.kill('SIGKILL'), once(server, 'exit'))
+  }
+}
+
+export const contenders: Readonly<Record<string, (folder: string) => Promise<Contender>>> = {
+  one: folder => dynamesh(folder, 1),
+  three: folder => dynamesh(folder, 3),
+  'y-websocket': yWebsocket
+}
+
+/** The CPU time of all servers so far, and the memory of the largest, as Linux counts them. */
+export function usageOf({ pids }: Contender): { cpuMs: number; residentMb: number } {
+  const [tickMs, pageBytes] = [10, 4096]
+  let [cpuMs, residentMb] = [0, 0]
+  for (const pid of pids) {
+    // The name of the program may have spaces. proc(5) gives the field after it the number 3.
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ')
+    const field = (number: number): number => Number(fields?.[number - 3])
+    cpuMs += (field(14) + field(15)) * tickMs
+    residentMb = Math.max(residentMb, (field(24) * pageBytes) / 1e6)
+  }
+  return { cpuMs, residentMb }
+}
