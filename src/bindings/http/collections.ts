@@ -120,9 +120,7 @@ export function followEntries(call: Call): Reply {
 function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promise<number> {
   return inTurn(async () => {
     // If the entry cannot be read now, the write itself says what that means.
-    const read = await peer
-      .get(key, { r: 1, timeoutMs: target.options.timeoutMs })
-      .catch(() => undefined)
+    const read = await peer.get(key, { timeoutMs: target.options.timeoutMs }).catch(() => undefined)
     return decodableWeightOf(read?.siblings ?? [])
   })
 }
