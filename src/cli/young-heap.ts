@@ -6,7 +6,7 @@
  */
 import process from 'node:process'
 
-const flag = '--max-semi-space-size=8'
+export const youngHeapFlag = '--max-semi-space-size=8'
 
 /** Returns if the process cannot be replaced, as on Windows and before Node.js 22.15. */
 export function restartWithSmallYoungHeap(): void {
@@ -17,7 +17,7 @@ export function restartWithSmallYoungHeap(): void {
   if (process.send !== undefined || /\/fd\/\d/.test([...argv, ...Object.values(env)].join())) return
   if ('bun' in versions || 'deno' in versions) return
   try {
-    process.execve?.(execPath, [execPath, flag, ...argv.slice(1)], env)
+    process.execve?.(execPath, [execPath, youngHeapFlag, ...argv.slice(1)], env)
   } catch {
     // The platform or the permission model refuses it, and the server runs as it is.
   }

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { Access } from '../../src/cli/access/access.ts'
 import { controlClient } from '../../src/cli/access/control/client.ts'
 import { secretVariable } from '../../src/cli/access/secrets.ts'
+import { youngHeapFlag } from '../../src/cli/young-heap.ts'
 import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
 import {
   filesystemStorage,
@@ -288,7 +289,8 @@ export class PeerProcess implements TestPeer {
       announce.flatMap(address => ['--announce', address])
     ]
     return new RunningProgram(words.flat(), isWatched ? programFile : undefined, {
-      nodeFlags: isWatched ? ['--inspect=127.0.0.1:0'] : [],
+      // Beside the debugger the program does not set its own flag, and its memory is measured.
+      nodeFlags: isWatched ? ['--inspect=127.0.0.1:0', youngHeapFlag] : [],
       env: secrets === undefined ? {} : { [secretVariable]: secrets().join('\n') },
       isTied: true,
       onLine: (line, output) => {
