@@ -797,6 +797,11 @@ export const browserReserveBytes: number = 512 * 1024
  * and keeps it in memory.
  */
 export const checkpointBytes: number = 2 * 1024 * 1024
+/**
+ * Bytes in that log at which a checkpoint begins once the writes pause. So a page that is opened
+ * again reads little before its first rows.
+ */
+export const idleCheckpointBytes: number = 32 * 1024
 /** Entries in that log at which a checkpoint begins. */
 export const checkpointEntries = 1024
 /**

@@ -4,8 +4,9 @@ import { indexedDbStorage, leasedStorage } from '../../src/adapters/indexeddb/in
 import { LogReader } from '../../src/adapters/indexeddb/log-reader.ts'
 import { readOnlyRows } from '../../src/adapters/indexeddb/read-only-rows.ts'
 import { bytesOf, del, numbered, put, textOf } from '../../src/conformance/storage-tools.ts'
-import { checkpointBytes } from '../../src/core/limits.ts'
+import { checkpointBytes, idleCheckpointBytes } from '../../src/core/limits.ts'
 import { prng } from '../../src/core/prng.ts'
+import type { Clock } from '../../src/ports/clock.ts'
 import type { ScanRange, Storage } from '../../src/ports/storage.ts'
 import { removeDatabase, withDatabase } from './databases.ts'
 
@@ -37,15 +38,42 @@ async function firstValue(rows: Pick<Storage, 'read'>): Promise<string | undefin
 
 const readEarly = () => firstValue(readOnlyRows(`dynamesh:${name}`, logReader))
 
-async function openEngine(): Promise<Storage> {
+async function openEngine(clock?: Pick<Clock, 'schedule'>): Promise<Storage> {
   const lease = new AbortController().signal
   const storage = leasedStorage(`dynamesh:${name}`, undefined, {
     lease,
     isTakeover: false,
-    logReader
+    logReader,
+    ...(clock && { clock })
   })
   await storage.open()
   return storage
+}
+
+/** `pause` lets an engine take the next step of its checkpoint, and says whether there was one. */
+async function engineWithPauses(): Promise<{ storage: Storage; pause(): Promise<boolean> }> {
+  const timers = new Set<() => void>()
+  const storage = await openEngine({
+    schedule: (_, wake) => {
+      timers.add(wake)
+      return () => void timers.delete(wake)
+    }
+  })
+  const writes = vi.spyOn(storage, 'write')
+  const pause = async (): Promise<boolean> => {
+    const [wake] = timers
+    if (wake === undefined) return false
+    timers.delete(wake)
+    wake()
+    await Promise.allSettled([writes.mock.results.at(-1)?.value])
+    return true
+  }
+  return { storage, pause }
+}
+
+async function loggedBytes(): Promise<number> {
+  const entries = await withDatabase(name, database => database.getAll('log'))
+  return (entries as Uint8Array[]).reduce((sum, { length }) => sum + length, 0)
 }
 
 async function readByEngine(): Promise<string | undefined> {
@@ -135,10 +163,13 @@ test('early reads and the engine agree with a plain map, while both tabs make ch
       await change(other, `other ${visit}`)
       await other.close()
     }
-    const storage = await openEngine()
+    const { storage, pause } = await engineWithPauses()
     for (let round = 0; round < 3; round++) {
       await compare(early)
       await change(storage, `own ${visit}.${round}`)
+      // The next commit or the next visit often finds half a checkpoint.
+      for (let steps = random.below(4); steps > 0; steps--)
+        await Promise.all([pause(), compare(early)])
       await compare(storage)
     }
     await storage.close()
@@ -183,6 +214,61 @@ test('the engine takes nothing from a database that was replaced by one of the s
   await removeDatabase(name)
   await write(200, 'eggs')
   expect(await readByEngine()).toBe('eggs')
+})
+
+test('a pause in the writes empties a long log, also that of the last visit, and leaves a short one', async () => {
+  await write(1000, 'm'.repeat(300))
+  const { storage, pause } = await engineWithPauses()
+  const { bytes } = storage.status()
+  while (await pause()) expect(await firstValue(storage)).toMatch(/^m/)
+  expect(await loggedBytes()).toBeLessThan(100)
+  await storage.write([put(numbered(0), 'e'.repeat(300))])
+  expect(await pause()).toBe(false)
+  await storage.close()
+
+  const next = await openEngine()
+  expect(await scanned(next, { prefix: new Uint8Array() })).toHaveLength(1000)
+  expect([await firstValue(next), next.status().bytes]).toEqual(['e'.repeat(300), bytes])
+  await next.close()
+})
+
+test('a checkpoint that fails in a pause is tried again only after the next write', async () => {
+  await write(200, 'm'.repeat(300))
+  const { storage, pause } = await engineWithPauses()
+  const failing = vi.spyOn(IDBObjectStore.prototype, 'put').mockImplementation(() => {
+    throw new DOMException('A planted fault.', 'QuotaExceededError')
+  })
+  expect([await pause(), await pause()]).toEqual([true, false])
+  expect(await loggedBytes()).toBeGreaterThan(idleCheckpointBytes)
+  failing.mockRestore()
+  await storage.write([put('~', 'tea')])
+  while (await pause());
+  expect(await loggedBytes()).toBeLessThan(100)
+  expect(await scanned(storage, { prefix: new Uint8Array() })).toHaveLength(201)
+  await storage.close()
+})
+
+test('no checkpoint follows an erasure', async () => {
+  await write(200, 'm'.repeat(300))
+  const { storage, pause } = await engineWithPauses()
+  const early = readOnlyRows(`dynamesh:${name}`, logReader)
+  expect(await firstValue(early)).toMatch(/^m/)
+  await storage.erase?.()
+  expect([await pause(), await firstValue(early)]).toEqual([false, undefined])
+  await storage.close()
+})
+
+test('an early read that a commit overtakes is repeated, and has the new row', async () => {
+  await write(10, 'milk')
+  const storage = await openEngine()
+  const { read } = logReader
+  vi.spyOn(logReader, 'read').mockImplementationOnce(async connection => {
+    const entries = await read.call(logReader, connection)
+    await storage.write([put(numbered(0), 'eggs')])
+    return entries
+  })
+  expect(await readEarly()).toBe('eggs')
+  await storage.close()
 })
 
 test('a commit of neighbouring keys makes no request for each, also from a cached page on', async () => {

@@ -14,6 +14,8 @@ export interface CrashPage {
    * number that is durable.
    */
   writeForever(first: number, isFilling: boolean): Promise<void>
+  /** Opens the storage and leaves it open, as an app does. */
+  open(): Promise<void>
   /** Opens, calls `beforeWrite`, and returns the code of a write's error. */
   writeOnce(): Promise<unknown>
   /** The numbers whose two rows are intact. Throws if it finds any other row. */
@@ -176,6 +178,7 @@ async function fillAndDelete(): Promise<readonly [before: number, after: number]
 
 Object.assign(globalThis, {
   crashPage: {
+    open: () => storage.open(),
     writeForever,
     writeOnce,
     writtenNumbers,

@@ -196,6 +196,62 @@ test("a torn record at the end of the browser's log loses nothing more at the se
   await kill(second)
 }, 60_000)
 
+/** Opens the storage, and returns whether that has begun the precaution against a torn log. */
+async function takesPrecaution(page: Page, outcome: 'ends' | 'fails' = 'ends'): Promise<boolean> {
+  return page.evaluate(async isFailing => {
+    let hasBegun = false
+    const open = indexedDB.open.bind(indexedDB)
+    indexedDB.open = (name, version) => {
+      hasBegun ||= name === 'dynamesh-new-log'
+      if (hasBegun && isFailing) throw new Error('not today')
+      return open(name, version)
+    }
+    await crashPage.open()
+    return hasBegun
+  }, outcome === 'fails')
+}
+
+test('a reload is not taken for a crash, and a tab that is restored after one is not taken for reloaded', async () => {
+  const profile = await settledProfile('restored')
+  const acknowledged = new Set<number>()
+  const writing = await start(profile)
+  expect(await takesPrecaution(writing.page)).toBe(false)
+  await writing.page.reload()
+  expect(await takesPrecaution(writing.page)).toBe(false)
+  await writing.page.reload()
+  const session = await writing.page.evaluate(() => Object.entries(sessionStorage))
+  expect(session).toHaveLength(1)
+  await writeUntil(writing.page, 0, 100, acknowledged)
+  await kill(writing)
+  const torn = await tearLog(profile)
+
+  const first = await start(profile)
+  // Chromium closes its files two seconds after their last use, and then reads the log again.
+  const other = await first.page.context().newPage()
+  await other.goto(address)
+  await other.evaluate(
+    `new Promise(resolve => (window.held = indexedDB.open('other')).onsuccess = () => resolve(0))`
+  )
+  await first.page.evaluate(
+    notes => notes.forEach(note => sessionStorage.setItem(...(note as [string, string]))),
+    session
+  )
+  await first.page.reload()
+  expect(await takesPrecaution(first.page, 'fails')).toBe(true)
+  // A page whose precaution has not ended vouches for nothing.
+  await first.page.reload()
+  expect(await takesPrecaution(first.page)).toBe(true)
+  await gone(torn)
+  await kill(first)
+  const second = await start(profile)
+  const { numbers } = await second.page.evaluate(async () => crashPage.writtenNumbers())
+  // Only what the torn record itself held may be gone.
+  expect([...acknowledged].filter(number => !numbers.includes(number)).length).toBeLessThanOrEqual(
+    16
+  )
+  await kill(second)
+}, 90_000)
+
 /** Cuts some bytes off the newest log of the origin's databases; returns its path. */
 async function tearLog(profile: string): Promise<string> {
   const databases = join(profile, 'Default', 'IndexedDB')
@@ -240,6 +296,10 @@ test('an exhausted quota refuses a write entirely; reads and deletes continue, a
   expect(await page.evaluate(async rows => crashPage.deleteAndGoOn(rows, true), refused.rows)).toBe(
     refused.rows - 1
   )
+  // A full disk can tear Chromium's log, so such a page vouches for none of its storages.
+  await takesPrecaution(page)
+  await page.reload()
+  expect(await takesPrecaution(page)).toBe(true)
   await kill(started)
 }, 60_000)
 

@@ -11,6 +11,9 @@
  * LevelDB begins a new log at the first write after the old one has 4 MiB. So after an unclean
  * shutdown more than that is written, to a database of its own that is then deleted. Nobody waits
  * for it. A deletion alone mostly begins a new log too, but on a busy machine not always.
+ *
+ * A page that ends has no time to close its storage. `checked-storages.ts` tells a reload from an
+ * unclean shutdown.
  */
 import { deleteDB, openDB } from 'idb'
 

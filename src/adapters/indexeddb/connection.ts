@@ -2,10 +2,11 @@
  * Opens, creates and deletes databases, with `idb`. The version of a storage's database is the
  * label of its format (`core/stored-format.ts`).
  */
-import { deleteDB, openDB, unwrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
+import { deleteDB, openDB, unwrap, wrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { StoreError } from '../../core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
 import { evictedError } from './evicted-error.ts'
+import { connectIfThere } from './existing-database.ts'
 import { isConnectionLost, unavailableError } from './indexeddb-error.ts'
 import { abort, unwatched } from './requests.ts'
 
@@ -23,6 +24,12 @@ export const STORES: readonly string[] = ['log', 'pages', 'large', 'meta']
  */
 export function copyNameOf(location: string): string {
   return `dynamesh-rebuilding:${location}`
+}
+
+/** Opens that database. `undefined` if there is none. */
+export async function connectToCopy(location: string): Promise<IDBPDatabase | undefined> {
+  const copy = await connectIfThere(copyNameOf(location))
+  return copy && wrap(copy)
 }
 
 export interface ConnectOptions {
@@ -138,24 +145,5 @@ async function versionError(location: string): Promise<StoreError> {
     )
   } finally {
     connection.close()
-  }
-}
-
-/**
- * Opens a database of any version, without creating or upgrading it. `undefined` if there is none.
- */
-export async function connectIfThere(name: string): Promise<IDBPDatabase | undefined> {
-  let isAbsent = false
-  try {
-    return await openDB(name, undefined, {
-      upgrade(_database, _oldVersion, _newVersion, transaction) {
-        isAbsent = true
-        void unwatched(transaction.done)
-        transaction.abort()
-      }
-    })
-  } catch (error) {
-    if (isAbsent) return undefined
-    throw unavailableError(name, error)
   }
 }

@@ -14,7 +14,7 @@ import type { Logger } from '../../ports/logger.ts'
 import type { Storage, StorageOperation } from '../../ports/storage.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
-import { connectIfThere, copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
+import { connectToCopy, copyNameOf, deleteDatabase, withTimeout, writing } from './connection.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
 import { reading, resultOf } from './requests.ts'
 import { recordOf, unreadableRow } from './stored-rows.ts'
@@ -80,7 +80,7 @@ export async function takeBack(
   location: string,
   logger: Logger | undefined
 ): Promise<void> {
-  const copy = await connectIfThere(copyNameOf(location))
+  const copy = await connectToCopy(location)
   if (copy === undefined) return
   copy.addEventListener('versionchange', () => copy.close())
   try {

@@ -245,6 +245,21 @@ export class IndexedDbDatabase {
     this.#log.freed(freed)
   }
 
+  /** At the quota, and after a loss, the next commit has other things to do first. */
+  get shouldShortenLog(): boolean {
+    return this.#log.isLong && this.#hasReserve && !this.hasLostRows
+  }
+
+  /** Takes the next step of a checkpoint. It must not overlap with a commit. */
+  async shortenLog(total: number): Promise<void> {
+    if (!this.#log.isInCheckpoint) {
+      // A checkpoint leaves the last entry, which may have hundreds of rows.
+      await this.#apply({ rows: [], large: [], total, hasRoom: true })
+      this.#log.beginCheckpoint()
+    }
+    await this.#log.makeRoom(this.#connection, this.#write, 0)
+  }
+
   async #apply({ rows, large, total, hasRoom }: Commit): Promise<void> {
     if (this.#isDamaged) throw damagedPageError(this.#location)
     this.#hasLargeRows ||= large.length > 0

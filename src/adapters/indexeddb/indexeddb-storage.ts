@@ -19,6 +19,7 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type {
   ScanRange,
@@ -37,6 +38,7 @@ import { canAskToPersist } from './persisting.ts'
 import { mayHaveCopy } from './earlier-database.ts'
 import { rebuilding } from './rebuilding.ts'
 import { IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
+import { checkedStorages } from './checked-storages.ts'
 import { beginNewLog } from './chromium-log.ts'
 import { damagedError, indexedDbError, isConnectionLost } from './indexeddb-error.ts'
 import { keyText } from '../rows/key-text.ts'
@@ -52,6 +54,10 @@ import { readNeighbours } from './read-neighbours.ts'
 
 /** A page that is being reloaded may hold its lock a little longer. */
 const LOCK_WAIT_MS = 1000
+/** After so long without a commit, a long log is moved into the pages. */
+const IDLE_MS = 250
+/** Takes a turn among the commits for a step of that checkpoint. */
+const IDLE_STEP: Batch = []
 
 /** Options of {@link indexedDbStorage}. */
 export interface IndexedDbStorageOptions {
@@ -96,6 +102,8 @@ interface Holder {
   readonly isTakeover: boolean
   /** That of the page's early reads. */
   readonly logReader?: LogReader
+  /** With a clock, pauses in the writes keep the log short, for the early reads of the next page. */
+  readonly clock?: Pick<Clock, 'schedule'>
 }
 
 /** The storage of a caller that holds the database's lock itself. */
@@ -140,6 +148,7 @@ class IndexedDbStorage implements Storage {
   /** For each read under way, the rows that each commit since its start has changed. */
   readonly #overtaken = new Set<ReadonlyMap<string, unknown>[]>()
   #releaseLock: (() => void) | undefined
+  #cancelIdleStep: (() => void) | undefined
   #hasLetGo = false
   #database: IndexedDbDatabase | undefined
   #connecting: Promise<IndexedDbDatabase> | undefined
@@ -174,15 +183,14 @@ class IndexedDbStorage implements Storage {
         const { wasLeftOpen, hasLostRows } = await this.#connected(logger)
         this.#recovered = Number(hasLostRows)
         if (await mayHaveCopy(this.#location)) await this.#takeBack(logger)
-        // Only a precaution: the storage still works if it fails, for example at the quota.
-        if (wasLeftOpen && this.#holder?.isTakeover !== true)
-          void beginNewLog().catch(() => undefined)
+        this.#ruleOutTornLog(wasLeftOpen)
       } catch (error) {
         this.#disconnect()
         this.#releaseLock?.()
         throw indexedDbError(error, 'open', this.#location)
       }
     })
+    this.#planIdleStep(IDLE_MS)
     void this.#notePersistence('persisted')
   }
 
@@ -197,6 +205,7 @@ class IndexedDbStorage implements Storage {
   async erase(): Promise<void> {
     this.#lifecycle.assertOpen()
     await this.#commits.drained()
+    this.#cancelIdleStep?.()
     await this.#whileOpen('write', database => database.erase()).catch((error: unknown) => {
       if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED') throw error
     })
@@ -266,6 +275,13 @@ class IndexedDbStorage implements Storage {
     }
   }
 
+  /** Only a precaution: the storage still works if it fails, for example at the quota. */
+  #ruleOutTornLog(wasLeftOpen: boolean): void {
+    const checked = checkedStorages()
+    if (checked.has(this.#location) || this.#holder?.isTakeover === true) return
+    checked.add(this.#location, wasLeftOpen ? beginNewLog() : undefined).catch(() => undefined)
+  }
+
   /** Fills a database that has replaced one of the first format. */
   async #takeBack(logger: Logger | undefined): Promise<void> {
     const { takeBack } = await rebuilding.load(this.#location)
@@ -310,6 +326,12 @@ class IndexedDbStorage implements Storage {
 
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
     return this.#whileOpen('write', async database => {
+      if (batches.every(batch => batch === IDLE_STEP)) {
+        if (database.shouldShortenLog) await database.shortenLog(this.#bytes)
+        this.#planIdleStep(0)
+        return []
+      }
+      this.#cancelIdleStep?.()
       void this.#absent.refresh()
       const { sizes, unknown } = this.#sizesBefore(batches)
       const rows = await readNeighbours(database, unknown)
@@ -340,8 +362,19 @@ class IndexedDbStorage implements Storage {
       this.#sizes.committed(plan.changed)
       for (const commits of this.#overtaken) commits.push(changes)
       for (const text of this.#damaged.keys()) if (changes.has(text)) this.#damaged.delete(text)
+      this.#planIdleStep(IDLE_MS)
       return refusals
     })
+  }
+
+  /** If the step fails, the log only stays longer. The next commit meets the cause itself. */
+  #planIdleStep(afterMs: number): void {
+    this.#cancelIdleStep?.()
+    if (this.#database?.shouldShortenLog === true)
+      this.#cancelIdleStep = this.#holder?.clock?.schedule(
+        afterMs,
+        () => void this.write(IDLE_STEP).catch(() => undefined)
+      )
   }
 
   /** Sizes of the rows that `batches` change, as far as remembered, and the keys of the others. */
@@ -370,6 +403,7 @@ class IndexedDbStorage implements Storage {
   ): Promise<Result> {
     try {
       return await (await this.#connected()).run(work).catch(async (error: unknown) => {
+        if (!isStoreError(error)) checkedStorages().doubt()
         if (!isConnectionLost(error)) throw error
         this.#disconnect()
         return (await this.#connected()).run(work)
@@ -414,6 +448,7 @@ class IndexedDbStorage implements Storage {
 
   async #connect(logger: Logger | undefined): Promise<IndexedDbDatabase> {
     const onLost = (lost: IndexedDbDatabase): void => {
+      checkedStorages().doubt()
       if (this.#database === lost) this.#disconnect()
     }
     const database = await IndexedDbDatabase.open({
@@ -432,6 +467,7 @@ class IndexedDbStorage implements Storage {
   }
 
   #disconnect(): void {
+    this.#cancelIdleStep?.()
     this.#database?.close()
     this.#database = undefined
   }

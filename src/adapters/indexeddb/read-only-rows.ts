@@ -2,48 +2,45 @@
  * Reads the rows of a database without its lock and without an epoch. It creates nothing, and
  * leaves no connection open.
  */
-import { unwrap } from 'idb'
 import type { Storage } from '../../ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
-import { connectIfThere } from './connection.ts'
+import { connectIfThere } from './existing-database.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'
 import { LogReader } from './log-reader.ts'
 import { reading, resultOf } from './requests.ts'
 import { readRows, type InMemory, type LoggedRows } from './stored-rows.ts'
 import { readStretch, stretches, type ReadStretch } from './stretches.ts'
 
+/** A peer that starts makes a few commits. One that makes more is running, and can be asked. */
+const ATTEMPTS_MAX = 8
+
 /**
- * A database that does not exist has no rows. A read fails if a peer writes meanwhile: then that
- * peer can be asked.
+ * A database that does not exist has no rows. A read is repeated if a peer has written meanwhile,
+ * and fails if that goes on.
  */
 export function readOnlyRows(
   location: string,
   logReader = new LogReader()
 ): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
-  let log = Promise.resolve(NO_LOG)
+  // Shared, so that a page that begins with many reads loads the log once.
+  let log: Promise<KnownLog> | undefined
   const using = async <Result>(
     read: (connection: IDBDatabase, inMemory: InMemory) => Promise<Result>
   ): Promise<Result | undefined> => {
-    const database = await connectIfThere(location)
-    if (database === undefined) return undefined
-    const connection = unwrap(database)
+    const connection = await connectIfThere(location)
+    if (connection === undefined) return undefined
     try {
-      // One after the other, so that a page that begins with many reads loads the log once.
-      const followed = log.then(known => current(connection, logReader, known))
-      log = followed.catch(() => NO_LOG)
-      const { rows, last } = await followed
-      const result = await read(connection, {
-        logged: rows,
-        cache: logReader.pages,
-        isEarly: true,
-        hasLargeRows: true
-      })
-      const later = await reading(connection, 'log', transaction =>
-        resultOf(transaction.objectStore('log').getKey(IDBKeyRange.lowerBound(last + 1)))
-      )
-      if (later !== undefined) throw new Error('Rows have changed while they were read.')
-      return result
+      for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        const known = (log ??= readLog(connection, logReader))
+        const { rows: logged, numbers } = await known
+        const inMemory = { logged, cache: logReader.pages, isEarly: true, hasLargeRows: true }
+        const result = await read(connection, inMemory)
+        if ((await numbersOf(connection)) === numbers) return result
+        if (log === known) log = undefined
+      }
+      throw new Error('Rows keep changing while they are read.')
     } catch (error) {
+      log = undefined
       throw unavailableError(location, error)
     } finally {
       connection.close()
@@ -71,28 +68,23 @@ export function readOnlyRows(
   }
 }
 
-/** The log as it was last read, with the number of its last entry, and the numbers of all. */
+/** The log as it was last read. */
 interface KnownLog {
   readonly rows: LoggedRows
-  readonly last: number
+  /** Of its entries. They are read first, so a commit in between shows as a change. */
   readonly numbers: string
 }
 
-const NO_LOG: KnownLog = { rows: new Map(), last: 0, numbers: '' }
-
-/** Reads the log again only if an entry has come or gone. */
-async function current(
-  connection: IDBDatabase,
-  logReader: LogReader,
-  known: KnownLog
-): Promise<KnownLog> {
-  const keys = await reading(connection, 'log', of => resultOf(of.objectStore('log').getAllKeys()))
-  const numbers = keys.map(Number).join()
-  if (numbers === known.numbers) return known
-  const log = await logReader.read(connection)
-  const rows = [...log.values()].flatMap(entry => {
+async function readLog(connection: IDBDatabase, logReader: LogReader): Promise<KnownLog> {
+  const [numbers, entries] = await Promise.all([numbersOf(connection), logReader.read(connection)])
+  const rows = [...entries.values()].flatMap(entry => {
     if (entry === undefined) throw new Error('An entry of the log is damaged.')
     return entry.rows
   })
-  return { rows: new Map(rows), last: [...log.keys()].at(-1) ?? 0, numbers }
+  return { rows: new Map(rows), numbers }
+}
+
+async function numbersOf(connection: IDBDatabase): Promise<string> {
+  const keys = await reading(connection, 'log', of => resultOf(of.objectStore('log').getAllKeys()))
+  return keys.map(Number).join()
 }

@@ -5,7 +5,7 @@
  * pages in each transaction. Then it deletes the entries that were there when it began. It may stop
  * anywhere: the log still has every change, and is newer than the pages.
  */
-import { checkpointBytes, checkpointEntries } from '../../core/limits.ts'
+import { checkpointBytes, checkpointEntries, idleCheckpointBytes } from '../../core/limits.ts'
 import type { LogRecord } from './log-reader.ts'
 import type { PageCache } from './page-cache.ts'
 import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
@@ -95,7 +95,8 @@ export class WriteAheadLog {
    */
   async makeRoom(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
     for (let moved = 0; moved <= 2 * bytes || this.#checkpoint?.isOverdue === true;) {
-      const checkpoint = (this.#checkpoint ??= this.#begin())
+      if (this.#checkpoint === undefined && this.#fill >= 1) this.beginCheckpoint()
+      const checkpoint = this.#checkpoint
       if (checkpoint === undefined) return
       if (checkpoint.texts.length > 0)
         moved += await this.#step(connection, write, checkpoint.texts)
@@ -109,14 +110,25 @@ export class WriteAheadLog {
     }
   }
 
-  #begin(): Checkpoint | undefined {
-    const fill = Math.max(
-      this.#since.bytes / checkpointBytes,
-      this.#since.entries / checkpointEntries
-    )
-    if (fill < 1) return undefined
+  get isInCheckpoint(): boolean {
+    return this.#checkpoint !== undefined
+  }
+
+  /** True if a pause in the writes should be used for a checkpoint. */
+  get isLong(): boolean {
+    return this.isInCheckpoint || this.#since.bytes >= idleCheckpointBytes
+  }
+
+  /** {@link makeRoom} does its work. */
+  beginCheckpoint(): void {
+    const texts = [...this.rows.keys()].sort().reverse()
+    this.#checkpoint = { texts, last: this.#last, isOverdue: this.#fill >= 2 }
     this.#since = { entries: 0, bytes: 0 }
-    return { texts: [...this.rows.keys()].sort().reverse(), last: this.#last, isOverdue: fill >= 2 }
+  }
+
+  /** A checkpoint is due at 1. */
+  get #fill(): number {
+    return Math.max(this.#since.bytes / checkpointBytes, this.#since.entries / checkpointEntries)
   }
 
   /** Moves the next of `texts`. Returns their bytes. */

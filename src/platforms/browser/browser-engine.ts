@@ -109,7 +109,7 @@ export function prepareToLead(
       {
         ...platform,
         network,
-        storage: (_name, bytesMax) => leasedStorage(name, bytesMax, { ...term, logReader })
+        storage: (_name, bytesMax) => leasedStorage(name, bytesMax, { ...term, logReader, clock })
       },
       options,
       term

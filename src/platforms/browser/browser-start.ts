@@ -1,4 +1,5 @@
 /** What `createPeer` does in a page or a worker before the engine is loaded. */
+import { checkedStorages } from '../../adapters/indexeddb/checked-storages.ts'
 import { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { canAskToPersist } from '../../adapters/indexeddb/persisting.ts'
 import { readOnlyRows } from '../../adapters/indexeddb/read-only-rows.ts'
@@ -52,6 +53,8 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
       'ERR_IDB_UNAVAILABLE',
       "Lasting storage needs Web Locks, which are missing here, as in jsdom. Use storage: 'memory'."
     )
+  // This page may be reloaded before its engine runs.
+  checkedStorages()
   const name = `dynamesh:${checked.storage}`
   const [clock, logReader] = [workerClock(), new LogReader()]
   const load: TabPlatform['load'] = async () =>
@@ -65,6 +68,7 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
     rows: readOnlyRows(name, logReader),
     loadOutbox: scripts.outbox,
     load: 'ServiceWorkerGlobalScope' in globalThis ? undefined : load,
+    hasScriptsAtHand: !performance.getEntriesByType('resource').some(isDownloadedScript),
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLeaving: leaving => {
       const ended = new AbortController()
@@ -96,6 +100,11 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   const tab = new Tab(platform, checked)
   await tab.start()
   return new PublicPeer(new TabLink(tab))
+}
+
+/** An answer that only confirms the cache has a few hundred bytes. */
+function isDownloadedScript(entry: PerformanceEntry): boolean {
+  return /\.m?js\b/.test(entry.name) && (entry as PerformanceResourceTiming).transferSize > 5000
 }
 
 function notLoaded(cause: unknown): never {

@@ -140,6 +140,8 @@ export class SimulatedTab implements Recipient {
               running: nowMs => (this.#halt === undefined ? term.running(nowMs) : undefined)
             })
         },
+        // A browser can only guess that, so some slow pages wait for their first rows too.
+        hasScriptsAtHand: loadMs % 2 === 0,
         onLeaving: listener => {
           this.#leaving.add(listener)
           return () => void this.#leaving.delete(listener)

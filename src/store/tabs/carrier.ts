@@ -175,6 +175,7 @@ function reads(tab: Tab): Careful {
     resizeWatch: (_, id, limit) => {
       const { window } = streams.get(id) ?? {}
       if (window !== undefined) window.limit = limit
+      tab.headStart.end()
       tab.unawaited(tab.calls.run('resizeWatch', [id, limit]))
     },
     markWatch: (_, id, mark) => {
@@ -226,6 +227,8 @@ function writes(tab: Tab): Careful {
     writing: Promise<Result>,
     scopes?: readonly string[]
   ): Promise<Result> => {
+    // The write is lost if the page is closed before the engine has it.
+    tab.headStart.end()
     const release =
       tab.direct === undefined ? tab.sync.hold('saving', scopes ?? scopesOf(scope)) : undefined
     try {

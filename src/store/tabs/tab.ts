@@ -20,6 +20,7 @@ import { forgottenError, stoppedError, StopReason, type Stopped } from '../runti
 import { EarlyReads, type EarlyParts } from './early-reads.ts'
 import { Election } from './election.ts'
 import { FollowedSync } from './followed-sync.ts'
+import { HeadStart } from './head-start.ts'
 import { readLastRun } from './last-run.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route, type PeerStateCopy } from './route.ts'
@@ -52,6 +53,11 @@ export interface TabPlatform {
    * to run one.
    */
   readonly load: (() => Promise<Lead>) | undefined
+  /**
+   * True if `load` probably needs no download. It then waits for the first rows, because it also runs
+   * the script. A download begins at once, since a first visit has nothing to show without it.
+   */
+  readonly hasScriptsAtHand?: boolean
   /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
   readonly persist?: (() => Promise<void>) | undefined
   /**
@@ -72,6 +78,7 @@ export class Tab {
   /** For the code behind this tab's calls. While that reads it, the tab counts as alive. */
   readonly clock: Clock
   readonly events = new PeerEventEmitter()
+  readonly headStart: HeadStart
   readonly sync = new FollowedSync()
   readonly platform: TabPlatform
   readonly options: CheckedPeerOptions
@@ -87,6 +94,7 @@ export class Tab {
   #early: Promise<EarlyReads | undefined> | undefined
   #loading: Promise<Lead> | undefined
   readonly #isSlow = Promise.withResolvers<boolean>()
+  #cancelLoadWait: (() => void) | undefined
   /** Aborts when the leader that this tab follows is gone. */
   #following: AbortController | undefined
   #refusedWrites: Live<readonly RefusedWrite[]> | undefined
@@ -97,6 +105,7 @@ export class Tab {
   constructor(platform: TabPlatform, options: CheckedPeerOptions) {
     this.id = toHex(platform.random.bytes(8))
     this.platform = platform
+    this.headStart = new HeadStart(platform.clock)
     this.calls = new OpenCalls(platform.clock)
     this.options = options
     this.join = options.join
@@ -108,7 +117,13 @@ export class Tab {
       lead:
         load &&
         (async term => {
+          if (platform.hasScriptsAtHand === true) {
+            this.#cancelLoadWait?.()
+            await this.headStart.wait()
+            this.#beginLoadWait()
+          }
           const lead = await this.#load(load)
+          await this.headStart.wait()
           if (this.#source !== undefined) await this.#mustBeStored()
           return lead({
             ...term,
@@ -139,7 +154,7 @@ export class Tab {
     // As the first call, it reaches each leader before any `renewTicket` of this tab does.
     if (typeof ticket === 'function') this.unawaited(offerTickets(this, ticket))
     this.#election.enter()
-    this.platform.clock.schedule(loadWaitMs, () => this.#isSlow.resolve(true))
+    this.#beginLoadWait()
     return this.#ready.promise
   }
 
@@ -180,13 +195,14 @@ export class Tab {
     const reads = this.isEarly ? await this.#early : undefined
     // The read may wait for a script, and must not keep its caller from a peer that is there by
     // then.
-    return reads && Promise.race([read(reads).catch(() => undefined), this.#firstLink.promise])
+    return reads && Promise.race([this.headStart.during(read(reads)), this.#firstLink.promise])
   }
 
   /**
    * True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners.
    */
   isLoadingSlowly(): Promise<boolean> {
+    this.headStart.end()
     return this.#isSlow.promise
   }
 
@@ -229,6 +245,7 @@ export class Tab {
   }
 
   async #stop(reason: StoreError): Promise<void> {
+    this.headStart.end()
     this.#isSlow.resolve(false)
     const { calls, platform } = this
     const drained = whileAdvancing(
@@ -240,6 +257,12 @@ export class Tab {
     await this.#election.stop(drained.then(() => this.calls.close(reason)))
     this.#release()
     this.#ready.reject(reason)
+  }
+
+  #beginLoadWait(): void {
+    this.#cancelLoadWait = this.platform.clock.schedule(loadWaitMs, () =>
+      this.#isSlow.resolve(true)
+    )
   }
 
   #load(load: () => Promise<Lead>): Promise<Lead> {
@@ -273,6 +296,7 @@ export class Tab {
     if (!this.#wasLinked && persist !== undefined)
       this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
     this.#wasLinked = true
+    this.headStart.end()
     this.#firstLink.resolve(undefined)
     this.#isSlow.resolve(false)
     Promise.all([this.#join(), this.#tryTicket()]).then(
@@ -322,8 +346,9 @@ export class Tab {
 
   async #startEarly(): Promise<EarlyReads | undefined> {
     const run = this.isEarly
-      ? await readLastRun(this.platform.rows, this.#runName).catch(() => undefined)
+      ? await this.headStart.during(readLastRun(this.platform.rows, this.#runName))
       : undefined
+    if (run === undefined) this.headStart.end()
     if (run === undefined || !this.isEarly) return undefined
     this.#source = run
     this.#ready.resolve()

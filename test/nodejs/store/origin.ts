@@ -13,7 +13,7 @@ import { libraryVersion } from '../../../src/store/tabs/channel.ts'
 import { lead, type Term } from '../../../src/store/tabs/leader.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
 import { TabLink } from '../../../src/store/tabs/tab-link.ts'
-import { Tab } from '../../../src/store/tabs/tab.ts'
+import { Tab, type TabPlatform } from '../../../src/store/tabs/tab.ts'
 import { startPeer } from '../../setup/peers.ts'
 
 const peers: Peer[] = []
@@ -37,9 +37,9 @@ export const leaving = new WeakMap<Peer, ReadonlySet<() => void>>()
 export function origin(
   storage: Storage = memoryStorage(),
   loaded?: () => Promise<void>
-): (more?: Partial<PeerOptions>, version?: string) => Promise<Peer> {
+): (more?: Partial<PeerOptions>, version?: string, parts?: Partial<TabPlatform>) => Promise<Peer> {
   const [name, platform] = [crypto.randomUUID(), nodejsPlatform()]
-  return async (more, version = libraryVersion) => {
+  return async (more, version = libraryVersion, parts = {}) => {
     const options = {
       cluster: 'tabs',
       storage: 'tabs',
@@ -74,7 +74,8 @@ export function origin(
         load,
         loadOutbox: () => import('../../../src/store/outbox/stored-overlay.ts'),
         onLeaving,
-        onLifecycle
+        onLifecycle,
+        ...parts
       },
       checkPeerOptions(platform, options)
     )

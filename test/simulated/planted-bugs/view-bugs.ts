@@ -265,5 +265,21 @@ export const viewBugs: readonly PlantedBug[] = [
     find: 'if (logs.countAwaited(this.#put.key)) return none',
     replace: 'logs.countAwaited(this.#put.key)',
     foundBy: 'simulated/scenarios/teammates.test.ts'
+  },
+  {
+    name: 'engine-overtakes-first-rows',
+    breaks: 'a list that depends on another is shown only when all copies are indexed',
+    file: 'store/tabs/head-start.ts',
+    find: 'this.#cancelPause?.()',
+    replace: 'void 0',
+    foundBy: 'nodejs/store/head-start.test.ts'
+  },
+  {
+    name: 'write-waits-for-first-rows',
+    breaks: 'an edit is lost if its page is closed while lists are still being read',
+    file: 'store/tabs/carrier.ts',
+    find: 'tab.headStart.end()\n    const release',
+    replace: 'const release',
+    foundBy: 'nodejs/store/head-start.test.ts'
   }
 ]
