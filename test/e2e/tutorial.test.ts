@@ -392,6 +392,29 @@ test('signing out without the server asks first, and ends the login at the next 
   expect((await getAs(page, `${url}/mesh/session`)).status()).toBe(401)
 })
 
+test('a backup brings the account, the tasks and a photo back to a new browser', async () => {
+  const [backUp, restore] = blocksOf(8, true)
+  const account = ['ada@tasks.example', 'green tea'] as const
+  await ada.enter(...account)
+  await ada.attachPhoto('Lay the table')
+  await ada.seesPhoto()
+  await poll('the upload', () => globSync('data/uploads/*/tasks*/*', { cwd: app }).length > 0)
+  await ada.sees('on the server')
+  // An open page could send again what the backup lacks.
+  await ada.page.goto('about:blank')
+  await new Shell(app, backUp?.text ?? 'false').succeeds()
+  await server?.stop()
+  await serve(restore?.text ?? 'false')
+
+  const fresh = new TaskWindow(await (await browser.newContext()).newPage())
+  onTestFinished(() => fresh.page.context().close())
+  await fresh.page.goto(`${url}/login`)
+  await fresh.enter(...account)
+  await fresh.seesDone('Bake bread')
+  await fresh.sees('taken by Ada Lovelace')
+  await fresh.seesPhoto()
+})
+
 test('development removes the service worker of the built app', long, async () => {
   await server?.stop()
   await serve('npm run dev')
