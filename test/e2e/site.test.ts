@@ -47,6 +47,11 @@ test('the site finds a page by search, fits a phone, and has llms.txt', long, as
     /default/
   )
 
+  await page.goto(`${site}docs/tutorial.html`)
+  const headers = page.locator('table').last().locator('th')
+  const tops = await headers.evaluateAll(all => all.map(each => each.getBoundingClientRect().top))
+  expect(tops).toEqual([tops[0], tops[0]])
+
   const read = (path: string): string => readFileSync(join(outDir, path), 'utf8')
   const listed = [...read('llms.txt').matchAll(/^- \[.*?\]\((.*?)\)/gm)]
   expect(listed.length).toBeGreaterThan(40)
