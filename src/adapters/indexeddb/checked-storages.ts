@@ -7,7 +7,7 @@
  * does. The next page's navigation begins while the old page still lives, and the old page writes
  * the note only after that. So a note from within a page's own life is from the same run.
  */
-import { utf8 } from '../../support/text.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { crc32c } from '../rows/row-checksum.ts'
 
 const KEY = 'dynamesh:checked-storages'
@@ -61,7 +61,7 @@ class CheckedStorages {
 
 /** The name of a storage may be that of a user, which must not outlast a sign-out. */
 function idOf(location: string): number {
-  return crc32c(utf8(location), ~0)
+  return crc32c(encodeUtf8(location), ~0)
 }
 
 function takeNote(): Set<number> {
