@@ -4,21 +4,35 @@
  * its start, so `dynamesh start` replaces its own process with one that has the flag. The process
  * id, the standard streams and the environment stay.
  */
+import { fstatSync } from 'node:fs'
 import process from 'node:process'
 
 export const youngHeapFlag = '--max-semi-space-size=8'
 
 /** Returns if the process cannot be replaced, as on Windows and before Node.js 22.15. */
 export function restartWithSmallYoungHeap(): void {
-  const { execPath, execArgv, argv, env, versions } = process
-  // Whoever has tuned Node.js knows better. That includes the process that replaces this one.
-  if (execArgv.length > 0 || /semi.space/.test(env['NODE_OPTIONS'] ?? '')) return
+  const { execPath, execArgv, argv, env, platform, versions } = process
+  // On Windows the attempt would print a warning.
+  if ('bun' in versions || 'deno' in versions || platform === 'win32') return
+  // Whoever has tuned Node.js knows better. That includes the process that replaces this one. And a
+  // preloaded script would run twice, and a debugger would lose its connection.
+  if (execArgv.length > 0 || (env['NODE_OPTIONS'] ?? '').trim() !== '') return
   // Further file descriptors would be closed: a parent's channel, or a secret in /dev/fd/3.
   if (process.send !== undefined || /\/fd\/\d/.test([...argv, ...Object.values(env)].join())) return
-  if ('bun' in versions || 'deno' in versions) return
+  // A shell may have opened one that no argument names, such as the lock of `flock 9`.
+  if ([3, 4, 5, 6, 7, 8, 9].some(isOpenFile)) return
   try {
     process.execve?.(execPath, [execPath, youngHeapFlag, ...argv.slice(1)], env)
   } catch {
-    // The platform or the permission model refuses it, and the server runs as it is.
+    // The platform refuses it, and the server runs as it is.
+  }
+}
+
+/** The descriptors that Node.js opens for itself are no files. */
+function isOpenFile(descriptor: number): boolean {
+  try {
+    return fstatSync(descriptor).isFile()
+  } catch {
+    return false
   }
 }

@@ -20,21 +20,59 @@ test('a peer that was forked stops cleanly on SIGINT', async () => {
   expect(await once(peer, 'exit')).toEqual([0, null])
 })
 
-test.runIf(process.platform === 'linux').each([
-  ['a file', 'secret', true],
-  ['a file descriptor, which a new process would lack,', '/dev/fd/3 3<secret', false]
-])('a server with its secret in %s starts, and keeps its process id', async (_, file, isSmall) => {
+/** Runs a line of the shell that ends in `dynamesh start`, until the server is ready. */
+async function started(before: string, flags: string) {
   const cwd = await mkdtemp(join(tmpdir(), 'managed-'))
   onTestFinished(() => rm(cwd, { recursive: true, force: true }))
   await writeFile(join(cwd, 'secret'), createSecret(), { mode: 0o600 })
-  const flags = `--cluster shop --data data --port 0 --ws-port 0 --json --secret-file ${file}`
-  const peer = spawn('sh', ['-c', `exec "$0" "$1" start ${flags}`, ...programWords], { cwd })
+  const start = `exec "$0" "$1" start --cluster shop --data data --port 0 --ws-port 0 --json`
+  const peer = spawn('sh', ['-c', `${before}\n${start} ${flags}`, ...programWords], {
+    cwd,
+    env: { ...process.env, NODE_OPTIONS: '' }
+  })
   onTestFinished(() => void peer.kill('SIGKILL'))
   const ended = once(peer, 'exit')
   for await (const line of createInterface(peer.stdout)) if (line.includes('"ready"')) break
-  const words = await readFile(`/proc/${peer.pid}/cmdline`, 'utf8')
-  expect(words.includes('--max-semi-space-size')).toBe(isSmall)
   peer.stdout.resume()
-  peer.kill('SIGTERM')
-  expect(await ended).toEqual([0, null])
-})
+  const stop = (): Promise<unknown> => {
+    peer.kill('SIGTERM')
+    return ended
+  }
+  return { cwd, words: await readFile(`/proc/${peer.pid}/cmdline`, 'utf8'), stop }
+}
+
+test.runIf(process.platform === 'linux').each([
+  ['a file', '', '--secret-file secret', true],
+  [
+    'a file descriptor, which a new process would lack,',
+    '',
+    '--secret-file /dev/fd/3 3<secret',
+    false
+  ],
+  [
+    'a file descriptor that only its configuration names',
+    `echo '{ "secretFile": "/dev/fd/3" }' >config.json`,
+    '--config config.json 3<secret',
+    false
+  ]
+])(
+  'a server with its secret in %s starts, and keeps its process id',
+  async (_, before, flags, isSmall) => {
+    const { words, stop } = await started(before, flags)
+    expect(words.includes('--max-semi-space-size')).toBe(isSmall)
+    expect(await stop()).toEqual([0, null])
+  }
+)
+
+test.runIf(process.platform === 'linux')(
+  'a script that NODE_OPTIONS preloads runs once',
+  async () => {
+    const script = `if (require('worker_threads').isMainThread) require('fs').appendFileSync('runs', 'x')`
+    const { cwd, stop } = await started(
+      `echo "${script}" >agent.cjs; export NODE_OPTIONS='--require ./agent.cjs'`,
+      '--secret-file secret'
+    )
+    expect(await readFile(join(cwd, 'runs'), 'utf8')).toBe('x')
+    expect(await stop()).toEqual([0, null])
+  }
+)
