@@ -336,6 +336,8 @@ function others(tab: Tab): Careful {
     offerParts: ({ signal, back }) =>
       tab.calls.run('offerParts', [], { signal, attempt: () => back }),
     forget: async (_, options) => {
+      // The data stays if the page is closed before the engine has deleted it.
+      tab.headStart.end()
       const result = await tab.calls.run('forget', [options])
       if (!options.isCheckOnly) await tab.forgotten()
       return result
