@@ -59,6 +59,10 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
    */
   protected fetchesValues(): boolean {
     if (this.#valuesFrom === undefined || this.#hasGatewayRefused) return false
+    // The caller needs the other half of its time to read the page again.
+    const halfTimeMs = (this.startedMs + this.deadlineMs) / 2
+    if (this.nowMs >= halfTimeMs) return false
+    this.reviewBy(halfTimeMs)
     return (
       this.tally.pending.includes(this.#valuesFrom) &&
       [...this.#pages.values()].some(({ entries }) =>

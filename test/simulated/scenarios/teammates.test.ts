@@ -109,8 +109,8 @@ describe('a page of a list, for a client whose gateway is one of three owners', 
         if (from === client && message.type === 'fetch') sent.gets++
       }
     }
-    const read = async (): Promise<readonly unknown[]> => {
-      const { entries } = await cluster.ask(client, peer => peer.range('items'))
+    const read = async (timeoutMs?: number): Promise<readonly unknown[]> => {
+      const { entries } = await cluster.ask(client, peer => peer.range('items', { timeoutMs }))
       return entries.map(({ texts }) => texts[0])
     }
     return { cluster, gateway, sent, read }
@@ -135,10 +135,14 @@ describe('a page of a list, for a client whose gateway is one of three owners', 
     expect(sent.gets).toBe(0)
   })
 
-  test('comes from the other owners if the gateway never sends its own', async () => {
-    const { cluster, gateway, sent, read } = await written()
-    cluster.withholds = ({ message }, from) => from === gateway && message.type === 'fetched-range'
-    expect(await read()).toEqual(ids.map(valueOf))
-    expect(sent.gets).toBe(0)
-  })
+  test.each([300, 5000])(
+    'comes from the others within %i ms if the gateway sends none',
+    async timeoutMs => {
+      const { cluster, gateway, sent, read } = await written()
+      cluster.withholds = ({ message }, from) =>
+        from === gateway && message.type === 'fetched-range'
+      expect(await read(timeoutMs)).toEqual(ids.map(valueOf))
+      expect(sent.gets).toBe(0)
+    }
+  )
 })
