@@ -243,10 +243,12 @@ const disasters: Readonly<
   }
 }
 
-test('every section of the page is run', () => {
-  expect([...page.matchAll(/^## (.*)$/gm)].map(([, title]) => title)).toEqual(
-    Object.keys(disasters)
-  )
+test('every section of the page that has commands is run', () => {
+  const titles = page
+    .split(/^## /m)
+    .filter(section => section.includes('```'))
+    .map(section => section.slice(0, section.indexOf('\n')))
+  expect(titles).toEqual(Object.keys(disasters))
 })
 
 test.each(Object.entries(disasters))('the steps of "%s" work', long, async (title, steps) => {

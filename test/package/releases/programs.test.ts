@@ -123,9 +123,11 @@ describe.each(releases)('release $name', release => {
   })
 })
 
-test('the page on upgrading explains every contradiction between the releases', () => {
+test('the pages on upgrading explain every contradiction between the releases', () => {
   // Each paragraph, item and row is put on one line.
-  const page = readText('docs/upgrading.md').replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' ')
+  const page = ['docs/upgrading.md', 'docs/operating/older-releases.md']
+    .map(path => readText(path).replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' '))
+    .join('\n')
   const unexplained = Object.values(contradictions).flatMap(cases =>
     cases.filter(({ advice }) => !advice.test(page))
   )
