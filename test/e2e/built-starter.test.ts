@@ -10,7 +10,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { BuiltStarter } from '../setup/built-starter.ts'
-import { Shell } from '../setup/followed-page.ts'
+import { followCode, Shell, stepsOf } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
 import { getAs } from '../setup/page-requests.ts'
@@ -72,6 +72,8 @@ beforeAll(async () => {
     write,
     `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
   )
+  const upgrade = stepsOf('docs/upgrading.md').filter(({ file }) => file.startsWith('page/'))
+  followCode(app, upgrade)
   await starter.build()
   await start()
   // The pages of `startBrowser` report no requests, and cannot go offline.
@@ -323,7 +325,7 @@ test('SIGTERM lets an action end, and the login outlasts the process', async () 
   await ada.page.close()
 })
 
-test('the service worker of 0.4.0 hands over, and leaves no cache', async () => {
+test('the service worker of 0.4.0 hands over, and the lines of the upgrade leave no cache of it', async () => {
   const file = join(app, 'dist/service-worker.js')
   const workbox = readFileSync(file)
   for (const encoding of ['br', 'gzip'])

@@ -56,7 +56,7 @@ test('the image has one port and one volume, and does not run as root', () => {
 test('no data and no secret is sent to the build', () => {
   const secrets = ['data/key', 'other/accounts.db', '.env', 'server/.env.local', 'server/app.key']
   expect([...secrets, 'backup.tar.gz', '.git/config', '.npmrc'].filter(isSent)).toEqual([])
-  expect(['model.ts', 'page/public/base.css', 'vendor/dynamesh.tgz'].every(isSent)).toBe(true)
+  expect(['model.ts', 'page/public/icon.svg', 'vendor/dynamesh.tgz'].every(isSent)).toBe(true)
 })
 
 /** Returns the folder of the last stage. */

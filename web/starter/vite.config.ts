@@ -63,7 +63,13 @@ export default defineConfig({
   },
   environments: {
     ssr: { build: { ssr: 'render.tsx', outDir: '../dist-server', copyPublicDir: false } },
-    // The network code is large, and loads after the page is drawn.
-    client: { build: { chunkSizeWarningLimit: 1200 } }
+    client: {
+      build: {
+        chunkSizeWarningLimit: 1200, // the network code is large, and loads after the page is drawn
+        // With these two, `style.css` keeps its name, by which the login's forms ask for it.
+        cssCodeSplit: false,
+        rolldownOptions: { output: { assetFileNames: '[name][extname]' } }
+      }
+    }
   }
 })

@@ -185,8 +185,8 @@ async function deployVoiceNotes(): Promise<void> {
   for (const { window } of [ada, ben]) await window.isInstalled()
   // Ada's page comes from the service worker, while Ben is still on his first visit.
   await ada.window.page.reload()
-  const player = "task.photo.type.startsWith('audio/') ? <audio controls src={photo.url} /> : $&"
-  operator.edit('page/task-row.tsx', /<img [^>]*>/, player)
+  const player = "task.photo.type.startsWith('audio/') ? <audio controls src={url} /> : $&"
+  operator.edit('page/tasks.tsx', /<img [^>]*>/, player)
   await whileUsersWork(() => operator.follow('Deploy a new version'))
   for (const { window } of [ada, ben]) await window.takesNewVersion()
   await ben.window.addWithVoiceNote('Bake a cake')

@@ -5,14 +5,15 @@ import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
 import { accountOf, rules, shownTeam, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
-import { askFor, askIf } from './ask.tsx'
+import { ask } from './controls.tsx'
 import { Invitation } from './invitation.tsx'
+import { Members } from './members.tsx'
 import { Problems } from './problems.tsx'
-import { TaskList } from './task-list.tsx'
+import { Tasks } from './tasks.tsx'
+import { ShownTeam } from './team.tsx'
 
 interface Props {
   user: string
-  /** Until it has opened, the app shows the `rows` from its HTML. */
   session: AppSession | undefined
   rows: FirstRows | undefined
 }
@@ -38,7 +39,7 @@ export function App({ user, session, rows }: Props) {
   }
 
   async function foundTeam() {
-    const name = await askFor('The name of the new team', 'Create')
+    const name = await ask('The name of the new team', 'Create', '')
     if (name) show(await found(name))
   }
 
@@ -56,7 +57,7 @@ export function App({ user, session, rows }: Props) {
       </header>
       <div className='notices' aria-live='polite'>
         <Problems session={session} />
-        {session && <Invitation join={isFull ? undefined : code => join(code).then(show)} />}
+        {session && <Invitation join={code => join(code).then(show)} />}
       </div>
       <nav>
         {team && (
@@ -78,7 +79,10 @@ export function App({ user, session, rows }: Props) {
         </button>
       </nav>
       {team ? (
-        <TaskList key={team.id} {...{ session, team, ownName, rows }} />
+        <ShownTeam key={team.id} team={team} ownName={ownName} session={session} rows={rows}>
+          <Members />
+          <Tasks />
+        </ShownTeam>
       ) : (
         <p className='card empty'>
           {isKnown
@@ -97,6 +101,6 @@ async function signOut(session: AppSession) {
   } catch (error) {
     if (!isStoreError(error) || error.code !== 'ERR_UNSENT_WRITES') throw error
     const question = `Changes that are not saved: ${String(error.details['total'])}. Sign out anyway?`
-    if (await askIf(question, 'Sign out')) await session.signOut({ force: true })
+    if (await ask(question, 'Sign out')) await session.signOut({ force: true })
   }
 }

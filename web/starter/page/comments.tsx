@@ -1,25 +1,22 @@
 /** The comments on a task. Only its author can change a comment, whatever a page tries. */
 import type { Entry } from 'dynamesh'
 import { authorOf, ownId } from 'dynamesh/teams'
-import { commentsOf, type AppTeam } from '../model.ts'
-import type { AppSession } from '../server/rules.ts'
-import { askFor } from './ask.tsx'
-import type { NameOf } from './names.ts'
-import { TextForm } from './text-form.tsx'
+import { commentsOf } from '../model.ts'
+import { ask, TextForm } from './controls.tsx'
+import { useShownTeam } from './team.tsx'
 
-interface Props {
-  session: AppSession | undefined
-  team: AppTeam
+export function Comments({
+  task,
+  comments
+}: {
   task: string
   comments: Entry<{ text: string }>[]
-  nameOf: NameOf
-}
-
-export function Comments({ session, team, task, comments, nameOf }: Props) {
+}) {
+  const { session, team, nameOf } = useShownTeam()
   const list = session && commentsOf(session.peer, team.id)
   const add = (text: string) => session && list?.put(ownId(session.user), { task, text })
   async function edit(id: string, shown: string) {
-    const text = await askFor('Your comment', 'Save', shown)
+    const text = await ask('Your comment', 'Save', shown)
     if (text) await list?.update(id, now => now && { ...now, text })
   }
   return (

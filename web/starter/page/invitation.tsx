@@ -1,47 +1,44 @@
-/** An invitation's code is a secret. After a `#`, it gets into no log and no referrer. */
-import { useState, useSyncExternalStore } from 'react'
+/** The guest's side of an invitation. Its code is a secret: after a `#`, it gets into no log. */
+import { useEffect, useState } from 'react'
 
-const mark = '#invitation='
-
-export const linkOf = (code: string) => `${location.origin}/${mark}${code}`
+export const linkOf = (code: string) => `${location.origin}/#invitation=${code}`
 
 /** Moves a code out of the address bar, to where it outlasts a login or a sign-up in this tab. */
 export function keepInvitation() {
-  if (!location.hash.startsWith(mark)) return
-  sessionStorage.setItem('invitation', location.hash.slice(mark.length))
+  const [, code] = location.hash.split('#invitation=')
+  if (!code) return
+  sessionStorage.setItem('invitation', code)
   history.replaceState(null, '', location.pathname + location.search)
-  dispatchEvent(new Event('invitation'))
-}
-
-function forget() {
-  sessionStorage.removeItem('invitation')
-  dispatchEvent(new Event('invitation'))
-}
-
-function subscribe(redraw: () => void) {
-  addEventListener('invitation', redraw)
-  return () => removeEventListener('invitation', redraw)
 }
 
 /** The guest confirms, or else any link could put her into a stranger's team. */
-export function Invitation({ join }: { join: ((code: string) => Promise<void>) | undefined }) {
-  const code = useSyncExternalStore(subscribe, () => sessionStorage.getItem('invitation'))
+export function Invitation({ join }: { join: (code: string) => Promise<void> }) {
+  const [code, setCode] = useState<string | null>(null)
   const [isJoining, setJoining] = useState(false)
+  useEffect(() => {
+    const read = () => setCode(sessionStorage.getItem('invitation'))
+    read()
+    // `main.tsx` listens first, so the code of a pasted link is kept by then.
+    addEventListener('hashchange', read)
+    return () => removeEventListener('hashchange', read)
+  }, [])
   if (!code) return null
-  const accept = () => {
+
+  function forget() {
+    sessionStorage.removeItem('invitation')
+    setCode(null)
+  }
+  const accept = async () => {
     setJoining(true)
-    return join?.(code)
-      .then(forget)
-      .finally(() => setJoining(false))
+    await join(code).finally(() => setJoining(false))
+    forget()
   }
   return (
     <p role='status'>
-      <span>You are invited to a team. Its members will see your name.</span>
-      {join && (
-        <button disabled={isJoining} onClick={accept}>
-          Join
-        </button>
-      )}
+      You are invited to a team. Its members will see your name.
+      <button disabled={isJoining} onClick={accept}>
+        Join
+      </button>
       <button disabled={isJoining} onClick={forget}>
         Decline
       </button>

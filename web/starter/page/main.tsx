@@ -2,8 +2,8 @@
 import { takeRendered } from 'dynamesh/rendered'
 import { createRoot, hydrateRoot } from 'react-dom/client'
 import type { FirstRows } from '../model.ts'
+import { keepFocus } from './controls.tsx'
 import { keepInvitation } from './invitation.tsx'
-import { keepFocus } from './keep-focus.ts'
 import { Page } from './page.tsx'
 
 keepInvitation()

@@ -1,96 +1,76 @@
 /** Who is in the team. Each change waits for the server, also through a reload. */
 import { useMembers } from 'dynamesh/teams/react'
 import { useState } from 'react'
-import { rules, type AppTeam, type Role } from '../model.ts'
-import { askFor, askIf } from './ask.tsx'
+import { rules, type Role } from '../model.ts'
+import { ask } from './controls.tsx'
 import { linkOf } from './invitation.tsx'
-import type { NameOf } from './names.ts'
+import { useShownTeam } from './team.tsx'
 
-interface Props {
-  user: string | undefined
-  team: AppTeam
-  nameOf: NameOf
-}
-
-export function Members({ user: me, team, nameOf }: Props) {
-  const { members, isKnown } = useMembers(team)
+export function Members() {
+  const { session, team, nameOf } = useShownTeam()
+  const { members, invitations, isKnown } = useMembers(team)
+  // No server has the code of an invitation, so only this page can show its link, and only now.
+  const [made, setMade] = useState<{ id: string; code: string }>()
   const isAdmin = team.can('manage')
+  const me = session?.user
+
   async function remove(user: string) {
-    if (user !== me) return (await askIf(`Remove ${nameOf(user)}?`, 'Remove')) && team.remove(user)
-    return (await askIf(`Leave ${team.name}?`, 'Leave')) && team.leave()
+    if (user !== me) return (await ask(`Remove ${nameOf(user)}?`, 'Remove')) && team.remove(user)
+    return (await ask(`Leave ${team.name}?`, 'Leave')) && team.leave()
   }
+  async function erase() {
+    if (await ask(`Delete ${team.name} with all its tasks, for good?`, 'Delete'))
+      await team.delete()
+  }
+
   return (
     <details className='members'>
       <summary>Members{isKnown && ` (${members.length})`}</summary>
       <div className='card'>
-        {!isKnown && (
-          <p>
-            <span>The members are shown when the server answers.</span>
-          </p>
-        )}
+        {!isKnown && <p>The members are shown when the server answers.</p>}
         {members.map(({ user, role, isLastAdmin }) => (
           <p key={user}>
             <span>{nameOf(user)}</span>
-            {isAdmin && !isLastAdmin ? (
-              <select
-                aria-label={`Role of ${nameOf(user)}`}
-                value={role}
-                onChange={event => team.setRole(user, event.target.value as Role)}
-              >
-                {Object.keys(rules.roles).map(each => (
-                  <option key={each}>{each}</option>
-                ))}
-              </select>
-            ) : (
-              <small>{role}</small>
-            )}
+            <select
+              aria-label={`Role of ${nameOf(user)}`}
+              disabled={!isAdmin || isLastAdmin}
+              value={role}
+              onChange={event => team.setRole(user, event.target.value as Role)}
+            >
+              {Object.keys(rules.roles).map(each => (
+                <option key={each}>{each}</option>
+              ))}
+            </select>
             {(isAdmin || user === me) && !isLastAdmin && (
               <button onClick={() => remove(user)}>{user === me ? 'Leave' : 'Remove'}</button>
             )}
           </p>
         ))}
-        {isAdmin && isKnown && <Manage team={team} />}
+        {isAdmin &&
+          invitations.map(({ id, expiresAt }) => (
+            <p key={id}>
+              <span>Invitation until {new Date(expiresAt).toLocaleDateString()}</span>
+              <button onClick={() => team.withdraw(id)}>Withdraw</button>
+              {made?.id === id && (
+                <label>
+                  <small>Link to send</small>
+                  <input
+                    value={linkOf(made.code)}
+                    readOnly
+                    autoFocus
+                    onFocus={event => event.target.select()}
+                  />
+                </label>
+              )}
+            </p>
+          ))}
+        {isAdmin && isKnown && (
+          <p>
+            <button onClick={() => team.invite('member').then(setMade)}>Invite</button>
+            <button onClick={erase}>Delete team</button>
+          </p>
+        )}
       </div>
     </details>
-  )
-}
-
-function Manage({ team }: { team: AppTeam }) {
-  const { invitations } = useMembers(team)
-  // No server has the code of an invitation, so only this page can show its link, and only now.
-  const [made, setMade] = useState<{ id: string; code: string }>()
-  async function rename() {
-    const name = await askFor('The name of the team', 'Save', team.name)
-    if (name) await team.rename(name)
-  }
-  const erase = async () =>
-    (await askIf(`Delete ${team.name} with all its tasks, for good?`, 'Delete')) && team.delete()
-  return (
-    <>
-      {invitations.map(({ id, expiresAt }) => (
-        <p key={id}>
-          <span>Invitation until {new Date(expiresAt).toLocaleDateString()}</span>
-          <button onClick={() => team.withdraw(id)}>Withdraw</button>
-          {made?.id === id && (
-            <label>
-              <small>Link to send</small>
-              <input
-                value={linkOf(made.code)}
-                readOnly
-                autoFocus
-                onFocus={event => event.target.select()}
-              />
-            </label>
-          )}
-        </p>
-      ))}
-      <p>
-        <button onClick={() => team.invite('member').then(setMade)}>Invite</button>
-        <button onClick={rename}>Rename</button>
-        <button className='danger' onClick={erase}>
-          Delete team
-        </button>
-      </p>
-    </>
   )
 }

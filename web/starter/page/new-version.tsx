@@ -11,7 +11,7 @@ export function NewVersion() {
   if (!offered) return null
   return (
     <p role='status'>
-      <span>A new version is there.</span> <button onClick={() => take(offered)}>Update</button>
+      A new version is there. <button onClick={() => take(offered)}>Update</button>
     </p>
   )
 }

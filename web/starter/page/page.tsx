@@ -28,11 +28,7 @@ export function Page({ rows }: { rows?: FirstRows }) {
       {login === 'signing out' ? (
         <p className='card empty'>Signed out. The login ends when the server answers.</p>
       ) : (
-        error && (
-          <p role='alert'>
-            <span>{error.message}</span>
-          </p>
-        )
+        error && <p role='alert'>{error.message}</p>
       )}
       {user && <App key={user} user={user} session={session} rows={rows} />}
     </>

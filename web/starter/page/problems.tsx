@@ -4,7 +4,7 @@ import type { SessionProblem } from 'dynamesh/session'
 import { useProblems } from 'dynamesh/session/react'
 import { useEffect, useState } from 'react'
 import type { AppSession } from '../server/rules.ts'
-import { askIf } from './ask.tsx'
+import { ask } from './controls.tsx'
 
 export function Problems({ session }: { session: AppSession | undefined }) {
   const problems = useProblems(session)
@@ -23,36 +23,33 @@ export function Problems({ session }: { session: AppSession | undefined }) {
     <>
       {failure && (
         <p role='alert'>
-          <span>{failure}</span> <button onClick={() => setFailure(undefined)}>Dismiss</button>
+          {failure} <button onClick={() => setFailure(undefined)}>Dismiss</button>
         </p>
       )}
-      {error && (
-        <p role='alert'>
-          <span>{error.message}</span>
-        </p>
-      )}
+      {error && <p role='alert'>{error.message}</p>}
       {problems.map(problem => (
-        <p role='alert' key={problem.id}>
-          <span>{problem.reason}</span>{' '}
-          {!isPartlyDone(problem) && <button onClick={() => problem.retry()}>Try again</button>}
-          {!isStuck(problem) && <button onClick={() => dismiss(problem)}>Dismiss</button>}
-        </p>
+        <Problem key={problem.id} problem={problem} />
       ))}
     </>
   )
 }
 
-function isPartlyDone(problem: SessionProblem) {
-  return problem.kind === 'action' && ['stuck', 'abandoned'].includes(problem.action.code)
-}
+function Problem({ problem }: { problem: SessionProblem }) {
+  const code = problem.kind === 'action' && problem.action.code
+  // The back ends go on trying a stuck action, and only an operator can end it.
+  const isStuck = code === 'stuck'
+  const isPartlyDone = isStuck || code === 'abandoned'
 
-/** The back ends go on trying such an action, and only an operator can end it. */
-function isStuck(problem: SessionProblem) {
-  return problem.kind === 'action' && problem.action.code === 'stuck'
-}
-
-async function dismiss(problem: SessionProblem) {
-  const warning = 'This device has the only copy of the photo. Delete it?'
-  const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
-  if (!isOnlyCopy || (await askIf(warning, 'Delete'))) await problem.discard()
+  async function dismiss() {
+    const warning = 'This device has the only copy of the photo. Delete it?'
+    const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
+    if (!isOnlyCopy || (await ask(warning, 'Delete'))) await problem.discard()
+  }
+  return (
+    <p role='alert'>
+      {problem.reason}
+      {!isPartlyDone && <button onClick={() => problem.retry()}>Try again</button>}
+      {!isStuck && <button onClick={dismiss}>Dismiss</button>}
+    </p>
+  )
 }

@@ -38,9 +38,3 @@ addEventListener('install', (event: Install) => {
 
 // A new version takes over when the user asks for it (`new-version.tsx`), or all tabs are closed.
 addEventListener('message', () => void self.skipWaiting())
-
-/** The starter of dynamesh 0.4.0 kept its files in caches of its own. */
-async function deleteOldCaches() {
-  for (const name of await caches.keys()) if (name.startsWith('page-')) await caches.delete(name)
-}
-addEventListener('activate', () => void deleteOldCaches())

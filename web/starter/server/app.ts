@@ -2,7 +2,7 @@
 import { startServer } from 'dynamesh/server'
 import { Router } from 'express'
 import { rules } from '../model.ts'
-import { openLogin, type Login } from './login.ts'
+import { openLogin } from './login.ts'
 import { defineActions, type Mesh } from './rules.ts'
 import { data, isDevelopment } from './settings.ts'
 
@@ -22,7 +22,7 @@ export async function startApp() {
     startAnew: isDevelopment || undefined
   })
   // The accounts are in the folder too, which another process may hold until the server has started.
-  const login: Promise<Login> = starting.then(openLogin)
+  const login = starting.then(openLogin)
   const routes = Router().use((await login).routes)
   return { mesh: await starting, routes }
 }

@@ -18,7 +18,7 @@ function page(isNew: boolean, { name, email }: Fields = {}, problem?: string) {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
 <link rel="icon" href="/icon.svg">
-<link rel="stylesheet" href="/base.css">
+<link rel="stylesheet" href="/style.css">
 <main class="login card">
   <h1>${title}</h1>
   ${problem ? `<p role="alert">${escaped(problem)}</p>` : ''}

@@ -14,18 +14,10 @@ import type { Mesh } from './rules.ts'
 import { sampleLogin } from './sample-login.ts'
 import { data, isDevelopment, origin } from './settings.ts'
 
-export interface Login {
-  routes: Router
-  /** The id of the user who is logged in, if there is one. */
-  userOf(request: Request): Promise<string | undefined>
-  /** Deletes the account, with its address, its password and its logins. */
-  erase(user: string): Promise<void>
-}
-
 /** Development has accounts of its own, so its sample users never reach production. */
 const accounts = `${data}/${isDevelopment ? 'dev-accounts' : 'accounts'}`
 
-export async function openLogin(mesh: Mesh): Promise<Login> {
+export async function openLogin(mesh: Mesh) {
   const database = new DatabaseSync(`${accounts}.db`, { timeout: 5000 })
   // Otherwise the bytes of a deleted account would stay in the file.
   database.exec('PRAGMA secure_delete = ON')
@@ -61,8 +53,10 @@ export async function openLogin(mesh: Mesh): Promise<Login> {
   const query = { disableRefresh: true }
   return {
     routes,
-    userOf: async ({ headers }) => (await auth.api.getSession({ headers, query }))?.user.id,
-    erase: async user => (await auth.$context).internalAdapter.deleteUser(user)
+    userOf: async ({ headers }: Request) =>
+      (await auth.api.getSession({ headers, query }))?.user.id,
+    /** Deletes the account, with its address, its password and its logins. */
+    erase: async (user: string) => (await auth.$context).internalAdapter.deleteUser(user)
   }
 }
 
