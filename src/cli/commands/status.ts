@@ -1,16 +1,17 @@
 /** `dynamesh status`: how one peer is doing. */
 import { counted } from '../../core/text/counted.ts'
+import { readLabel } from '../../platforms/nodejs/app/layout.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Access } from '../access/access.ts'
 import { bytesText } from '../report/bytes-text.ts'
-import type { Command } from '../invocation/command.ts'
+import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { linkLines } from '../report/link-lines.ts'
 import { isMoved, MoveLines, movesText } from '../report/move-lines.ts'
-import { withAccess } from '../access/open-access.ts'
+import { dataFolder, withAccess } from '../access/open-access.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { shortPeer } from '../report/short-peer.ts'
 import { pairs } from '../terminal/table.ts'
@@ -46,11 +47,35 @@ export const statusCommand: Command = {
     const isJson = invocation.switch('json')
     await withAccess(invocation, terminal, async access => {
       if (invocation.switch('watch')) return watch(access, isJson, terminal)
-      const status = withWarnings(await access.status(), await access.members())
-      return terminal.print(isJson ? printableJson(status, 2) : statusText(status))
+      const members = await access.members()
+      const status = withWarnings(await access.status(), members)
+      if (isJson) return terminal.print(printableJson(status, 2))
+      const isAlone = members.every(({ self, partitionsOwned: owned }) =>
+        self ? owned > 0 : owned === 0
+      )
+      return terminal.print(statusText(status, isAlone && (await isApp(invocation, terminal))))
     })
     return exitCode.ok
   }
+}
+
+/** A label that cannot be read must not keep an operator from seeing the status. */
+async function isApp(invocation: Invocation, terminal: Terminal): Promise<boolean> {
+  if (invocation.has('join')) return false
+  return (await readLabel(dataFolder(invocation, terminal)).catch(() => undefined)) !== undefined
+}
+
+/** One machine is how most apps are meant to run, so that is no warning for them. */
+function warningRows(
+  { warnings }: PeerStatus,
+  isLoneApp: boolean
+): readonly (readonly [string, string])[] {
+  const rows = warnings.map(warning => ['warning', warning] as const)
+  if (!isLoneApp) return rows
+  return [
+    ['copies', 'one, on this machine. Backups are the only other copy: run dynamesh backup daily.'],
+    ...rows.filter(([, warning]) => !warning.startsWith('Only 1 member stores data'))
+  ]
 }
 
 /** A write waits for two servers as soon as there are two. */
@@ -80,7 +105,7 @@ async function watch(access: Access, isJson: boolean, terminal: Terminal): Promi
   if (!isJson) await terminal.print(`${state}; ${movesText(moves)}`)
 }
 
-function statusText(status: PeerStatus): string {
+function statusText(status: PeerStatus, isLoneApp: boolean): string {
   const { storage } = status
   const limit = storage.bytesMax === undefined ? '' : ` of at most ${bytesText(storage.bytesMax)}`
   const recovered =
@@ -100,7 +125,7 @@ function statusText(status: PeerStatus): string {
       'background',
       `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`
     ],
-    ...status.warnings.map(warning => ['warning', warning] as const),
+    ...warningRows(status, isLoneApp),
     ...status.misconduct.map(report => ['misconduct', ...misconductLines(report)] as const),
     ['addresses', ...orDash(status.addresses)],
     ['connections', ...orDash(linkLines(status))],

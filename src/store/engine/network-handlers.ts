@@ -113,7 +113,10 @@ export function handlers(
       )
         return
       const { code, message } = refusal
-      options.logger.warn('a peer was refused', { peer, code, message })
+      // A restore or a change of rights ends tickets on purpose, and their devices fetch new ones.
+      if (refusal.by === 'self' && message === refusalWords.cutOff)
+        options.logger.info('a device was sent for a new ticket', { peer })
+      else options.logger.warn('a peer was refused', { peer, code, message })
       events.emit('peer:refused', { peer, code, message })
     },
     edgeAddresses: peer =>

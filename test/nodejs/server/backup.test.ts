@@ -76,6 +76,9 @@ test('one command saves an app while users write, and one restores it from the f
   expect(await countOf(next.mesh.peer)).toBe(2)
   expect((await countOf(next.mesh.peer, 'busy')) ?? 0).toBeLessThanOrEqual(edits)
   expect(await readdir(data)).not.toContain('server.backup')
+  // The device came with its ticket from before the restore, and has fetched a new one.
+  expect(next.mesh.peer.metrics()['hello.refused']).toBeGreaterThan(0)
+  expect(next.warnings).toEqual([])
 })
 
 test('a backup without the key says so, and so does the start after its restore', async () => {

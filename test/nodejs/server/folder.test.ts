@@ -30,7 +30,8 @@ async function earlierServer(data: string) {
 
 test('the first start makes a private key, and says so without showing it', async () => {
   const { data, warnings } = await backEnd()
-  expect(warnings.join()).toMatch(/new key.*volume is lost/)
+  expect(warnings).toEqual([expect.stringMatching(/^First start: .*new key/)])
+  expect(warnings.join()).not.toMatch(/lost|no key/)
   expect(warnings.join()).not.toContain(await readFile(join(data, 'key'), 'utf8'))
   for (const name of ['key', 'server', 'control.sock'])
     expect((await stat(join(data, name))).mode & 0o077, name).toBe(0)
@@ -38,11 +39,21 @@ test('the first start makes a private key, and says so without showing it', asyn
 
 test('a command that finds no peer leads to the app, and not to a second store', async () => {
   const { mesh, data, warnings } = await backEnd({ startAnew: true })
-  expect(warnings.join()).not.toMatch(/volume/)
+  expect(warnings.join()).not.toMatch(/volume|First start/)
   const beside = await runCommand(['status'], { folder: dirname(data) })
   expect(beside.stderr).toContain(`add --data ${data}`)
   await mesh.stop()
   expect((await runCommand(['status', '--data', data])).stderr).toContain('start that app')
+})
+
+test('the status of an app on one machine names the backups, and its JSON has the warning', async () => {
+  const { data } = await backEnd()
+  const { text } = await runCommand(['status', '--data', data])
+  expect(text).toMatch(/\ncopies +.*Backups are the only other copy.*dynamesh backup/)
+  expect(text).not.toMatch(/warning/)
+  expect(JSON.parse((await runCommand(['status', '--data', data, '--json'])).text)).toMatchObject({
+    warnings: [expect.stringContaining('Only 1 member stores data')]
+  })
 })
 
 test('a start waits for a folder that is in use, for a bounded time', async () => {

@@ -38,7 +38,7 @@ test('servers join by the URL of the app, and a second app server stores nothing
   await addServer(2)
   expect(await status()).toMatch(/two servers.*add a third/)
   const third = await addServer(3)
-  expect(await status()).not.toMatch(/two servers/)
+  expect(await status()).not.toMatch(/two servers|only other copy/)
   isGrown.abort()
   await editing
   await delivered(session)

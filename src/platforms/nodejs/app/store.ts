@@ -60,11 +60,11 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   // Each attempt looks at the folder again, since the process before it may have changed it.
   const [opened, peer] = await onceFree(settings, async () => {
     const found = await openAppFolder(settings)
-    // In development an empty folder is meant, and a warning there would teach people to ignore it.
+    // A lost volume looks the same until a browser with earlier data comes, and the routes warn then.
+    // The default logger prints only warnings, and this line tells when the folder was empty.
     if (found.isKeyNew && !settings.startAnew)
       logger.warn(
-        `${folder} had no key, so this is a new app with a new key. If the app has run before, its ` +
-          'volume is lost or not mounted: stop it, and mount the volume or restore a backup.'
+        `First start: ${folder} now has an empty store and a new key. Keep this folder, and back it up.`
       )
     return [found, new PublicPeer(await startPeer(platform, peerOptions(settings, found)))] as const
   })
