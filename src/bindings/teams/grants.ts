@@ -13,7 +13,7 @@ const fixedGrants = 3
 
 /** How many teams a ticket holds. One team's room goes to the grants for founding. */
 export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
-  const ofTeam = 1 + Math.max(...[...rules.roles.values()].map(({ size }) => size))
+  const ofTeam = 1 + Math.max(0, ...[...rules.roles.values()].map(({ size }) => size))
   const others =
     fixedGrants + rules.private.size + rules.public.size + Math.max(ownGrants, teamLimits.ownGrants)
   return Math.max(Math.floor((grantsMax - others) / ofTeam) - 1, 0)
@@ -42,7 +42,7 @@ export function grantsFor(
   return [
     ...granting(rules.public, name => name),
     ...granting(reading(userListName, rules.private), name => `${name}:${group}`),
-    ...(generation === undefined
+    ...(generation === undefined || rules.roles.size === 0
       ? []
       : granting(reading(teamListName, accessesOfRole(rules, rules.founderRole)), founded)),
     ...teams.flatMap(([team, accesses]) =>

@@ -72,6 +72,8 @@ export class Memberships {
 
   /** Agrees on a change. `id` is the same when the request is repeated. */
   async agree(team: string, change: Change, by: string | undefined, id: string): Promise<Outcome> {
+    if (change.type === 'found' && this.rules.roles.size === 0)
+      return { refusal: 'no roles declared' }
     if (change.type !== 'remove') return this.#agree(team, change, by, id)
     // A backup may have a team in a user's list alone. No roster names her, so no settling ends that
     // row. It is read first, and keeps its version, so that a later joining is not undone.

@@ -71,6 +71,7 @@ class PageTeams implements Teams, TeamParts {
   readonly can: Teams['can'] = (...question) => canOutsideTeams(this, ...question)
 
   readonly found: Teams['found'] = async name => {
+    if (this.rules.roles.size === 0) throw errorOf('no roles declared')
     // A device that is offline at its first start has an error here, and the first generation.
     await until(
       this.#ticketed,

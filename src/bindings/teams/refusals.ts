@@ -7,6 +7,10 @@ const refusals = {
   'no team': ['ERR_NOT_FOUND', 'This team does not exist, or has been deleted.'],
   'no member': ['ERR_NOT_FOUND', 'That user is not a member of the team.'],
   'no role': ['ERR_NOT_FOUND', 'The server does not know this role. Reload the page.'],
+  'no roles declared': [
+    'ERR_USAGE',
+    "This app has no teams, because its rules have no roles. Give defineTeams a role with members: 'manage'."
+  ],
   'no invitation': [
     'ERR_NOT_FOUND',
     'This invitation has expired, or was withdrawn. Ask for a new one.'

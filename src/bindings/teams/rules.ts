@@ -4,6 +4,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { userOfId } from '../../support/own-id.ts'
 import { utf8Bytes } from '../../support/text.ts'
 import { teamLimits } from './limits.ts'
+import { errorOf } from './refusals.ts'
 
 /**
  * What a user may do in a collection and its groups. `'read'`: see all entries. `'own'`: also add
@@ -16,8 +17,11 @@ export type RoleRules = Readonly<Record<string, Access | 'manage'>>
 
 /** Who may do what in an app. A collection that it does not name is closed. */
 export interface TeamRules {
-  /** The roles in a team, by name. A founder gets the first role that manages the members. */
-  readonly roles: Readonly<Record<string, RoleRules>>
+  /**
+   * The roles in a team, by name. A founder gets the first role that manages the members.
+   * @default none, and nobody can found a team
+   */
+  readonly roles?: Readonly<Record<string, RoleRules>> | undefined
   /** Collections in which each user has the group `userGroup(user)` alone. @default none */
   readonly private?: Readonly<Record<string, 'read' | 'write'>> | undefined
   /** Collections that are open to all who are logged in. @default none */
@@ -26,12 +30,14 @@ export interface TeamRules {
   readonly itemsMax?: number | undefined
 }
 
+type RolesOf<Rules extends TeamRules> = NonNullable<Rules['roles']>
+
 /** The names of the roles. */
-export type RoleOf<Rules extends TeamRules> = keyof Rules['roles'] & string
+export type RoleOf<Rules extends TeamRules> = keyof RolesOf<Rules> & string
 
 /** The names of a team's collections. */
 export type TeamCollectionOf<Rules extends TeamRules> = Exclude<
-  { [Role in keyof Rules['roles']]: keyof Rules['roles'][Role] & string }[keyof Rules['roles']],
+  { [Role in keyof RolesOf<Rules>]: keyof RolesOf<Rules>[Role] & string }[keyof RolesOf<Rules>],
   'members'
 >
 
@@ -44,6 +50,7 @@ type Accesses = ReadonlyMap<string, Access>
 export interface CheckedRules {
   readonly roles: ReadonlyMap<string, Accesses>
   readonly adminRoles: ReadonlySet<string>
+  /** Is empty in an app without roles. No role has that name. */
   readonly founderRole: string
   readonly teamCollections: ReadonlySet<string>
   readonly private: Accesses
@@ -75,7 +82,7 @@ export function checkedRules(rules: TeamRules): CheckedRules {
 function check(rules: TeamRules): CheckedRules {
   const reader = new OptionReader('teams', rules, ['roles', 'private', 'public', 'itemsMax'])
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
-  const given = entriesOf(reader.get('roles'), 'roles', problem)
+  const given = entriesOf(reader.get('roles') ?? {}, 'roles', problem)
   const adminRoles = new Set<string>()
   const roles = new Map(
     given.map(([role, rights]) => {
@@ -98,7 +105,8 @@ function check(rules: TeamRules): CheckedRules {
   if (names.length > teamLimits.collections)
     problem(`at most ${teamLimits.collections} collections may be named`)
   const [founderRole = ''] = adminRoles
-  if (adminRoles.size === 0) problem("one of the roles needs members: 'manage'")
+  if (roles.size > 0 && adminRoles.size === 0) problem("one of the roles needs members: 'manage'")
+  if (roles.size === 0 && names.length === 0) problem('give roles, private or public')
   const itemsMax = reader.integer('itemsMax', undefined, 1, 2 ** 32)
   reader.finish()
   return {
@@ -181,6 +189,7 @@ export function allows(access: Access | undefined, user: string, verb: Verb, id?
 }
 
 export function mustBeRole({ roles }: CheckedRules, role: string): void {
+  if (roles.size === 0) throw errorOf('no roles declared')
   if (!roles.has(role))
     throw new StoreError('ERR_OPTIONS', `The role must be one of ${[...roles.keys()].join(', ')}.`)
 }

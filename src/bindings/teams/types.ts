@@ -166,7 +166,7 @@ export interface TeamCalls<Rules extends TeamRules = TeamRules> {
   /**
    * Founds a team, also offline, with the user as its admin. Resolves to its id as soon as the device
    * has stored that, and the page can then fill the team's lists. Fails with `ERR_LIST_FULL` if the
-   * user has too many teams.
+   * user has too many teams, and with `ERR_USAGE` if the rules have no roles.
    *
    * @example const id = await teams.found('Our flat')
    */

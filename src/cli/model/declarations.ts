@@ -29,14 +29,15 @@ export function declarationsIn(exports: object): readonly Declaration[] {
   })
 }
 
-/** The result of `defineTeams`, under any name. */
+/** The result of `defineTeams`, under any name. An export with roles is the likeliest. */
 export function rulesIn(exports: object): CheckedRules | undefined {
-  for (const value of Object.values(exports))
-    try {
-      if ('roles' in Object(value)) return checkedRules(value as TeamRules)
-    } catch {
-      // It is something else that has roles.
-    }
+  for (const section of ['roles', 'private', 'public'])
+    for (const value of Object.values(exports))
+      try {
+        if (section in Object(value)) return checkedRules(value as TeamRules)
+      } catch {
+        // It is something else that has such a field.
+      }
   return undefined
 }
 

@@ -27,7 +27,9 @@ const admin = { notes: 'write', members: 'manage' } as const
 
 describe('the rules', () => {
   test.each<[unknown, RegExp]>([
-    [undefined, /roles must be an object/],
+    [undefined, /give roles, private or public/],
+    [{}, /give roles, private or public/],
+    [{ roles: [], private: { drafts: 'write' } }, /roles must be an object/],
     [{ admin }, /"admin" is not an option/],
     [{ roles: { member: { notes: 'own' } } }, /needs members: 'manage'/],
     [{ roles: { admin: { ...admin, books: 'manage' } } }, /roles.admin.books must be one of/],
@@ -57,6 +59,9 @@ describe('the rules', () => {
   test('give the compiler the names of roles and collections', () => {
     expectTypeOf<Team<Rules>['role']>().toEqualTypeOf<'admin' | 'editor' | 'member' | 'viewer'>()
     expectTypeOf<TeamCollectionOf<Rules>>().toEqualTypeOf<'notes' | 'books'>()
+    const withoutRoles = defineTeams({ private: { drafts: 'write' } })
+    expectTypeOf<Team<typeof withoutRoles>['role']>().toBeNever()
+    expectTypeOf<TeamCollectionOf<typeof withoutRoles>>().toBeNever()
   })
 })
 
