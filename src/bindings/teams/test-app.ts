@@ -19,6 +19,8 @@ export interface TestAppOptions<Rules extends TeamRules, Definitions extends Act
   readonly teams: Rules
   /** Gives the app's actions, by name. @default none */
   readonly actions?: ((peer: Peer, teams: TeamServer<NoInfer<Rules>>) => Definitions) | undefined
+  /** Gets each failure of an action. @default it is written to the console */
+  readonly onError?: ((error: unknown) => void) | undefined
 }
 
 /** One device of a user. `useTeams` takes it in place of a session. */
@@ -70,15 +72,19 @@ export async function testAppOn<Rules extends TeamRules, Definitions extends Act
   { namesUnder, testCluster }: { namesUnder: NamesUnder; testCluster: () => Promise<Cluster> },
   options: TestAppOptions<Rules, Definitions>
 ): Promise<TestApp<Rules, Definitions>> {
-  new OptionReader('testApp options', options, ['teams', 'actions']).finish()
+  new OptionReader('testApp options', options, ['teams', 'actions', 'onError']).finish()
+  const { onError } = options
   const cluster = await testCluster()
   const { server } = cluster
   const devices = new Map<string, Peer[]>()
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
   try {
-    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, options.teams, { renew })
-    serveActions(server, { ...options.actions?.(server, teams), ...teams.actions })
+    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, options.teams, {
+      renew,
+      onError
+    })
+    serveActions(server, { ...options.actions?.(server, teams), ...teams.actions }, { onError })
     return {
       peer: server,
       teams,
