@@ -54,11 +54,12 @@ export const stepKey = (action: string, stepHash: string): string =>
   `@actions:step:${action}:${stepHash}`
 export const claimKey = (name: string): string => `@actions:claim:${name}`
 
-/** How the keys and lists begin that record what `apply` has done: steps, released claims and answers. */
+/** How the keys and lists begin that record steps, released claims, answers and stuck actions. */
 export const doneWorkPrefixes: readonly string[] = [
   '@actions:step:',
   '@actions:released:',
-  '@actions:answers:'
+  '@actions:answers:',
+  stuckList
 ]
 
 interface Grant {
