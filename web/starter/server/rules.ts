@@ -1,9 +1,8 @@
 /** The actions: changes that the server decides, because a role alone cannot say who may. */
 import type { Peer } from 'dynamesh'
 import { defineAction, refuse } from 'dynamesh/actions'
-import type { AppServer } from 'dynamesh/server'
+import type { AppServer, TeamServer } from 'dynamesh/server'
 import type { Session } from 'dynamesh/session'
-import type { TeamServer } from 'dynamesh/teams/server'
 import { z } from 'zod'
 import { mayTake, takersOf, type rules } from '../model.ts'
 
