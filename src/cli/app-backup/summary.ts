@@ -38,7 +38,7 @@ export function appSummaryText(done: string, file: string, summary: AppSummary):
       'copies',
       String(copies ?? 'none: this app server stores nothing, so back up its servers too')
     ],
-    ['files', String(files)],
+    ['files', `${files}, counting uploads and all other files of the folder`],
     [
       'key',
       summary.hasKey
