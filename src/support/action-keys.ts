@@ -54,12 +54,11 @@ export const stepKey = (action: string, stepHash: string): string =>
   `@actions:step:${action}:${stepHash}`
 export const claimKey = (name: string): string => `@actions:claim:${name}`
 
-/** How the keys and lists begin that record steps, released claims, answers and stuck actions. */
+/** How the keys and lists begin that record what `apply` has done: steps, released claims and answers. */
 export const doneWorkPrefixes: readonly string[] = [
   '@actions:step:',
   '@actions:released:',
-  '@actions:answers:',
-  stuckList
+  '@actions:answers:'
 ]
 
 interface Grant {

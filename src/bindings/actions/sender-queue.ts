@@ -6,7 +6,6 @@
  * answered. Whoever finds a copy completes it.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
-import { isStoreError, type StoreError } from '../../core/errors.ts'
 import { actionsBytesMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -18,7 +17,6 @@ import type { History, RunParts, Sender } from './attempt.ts'
 import type { InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { actionsIn, anyJson, beforeHeld, bytesOf, inOrder, type StoredAction } from './stored.ts'
-import { stuckAfterAttempts } from './stuck-actions.ts'
 import type { Turn, Turns } from './turns.ts'
 
 export interface QueueParts extends RunParts {
@@ -268,10 +266,7 @@ export class SenderQueue {
     const run = this.#running
     this.failures += 1
     this.#parts.failed({ stage: run?.stage ?? 'store', action: run?.subject, error })
-    if (run === undefined || run.stage === 'store') {
-      if (isStoreError(error) && error.code === 'ERR_QUOTA') await this.#reportFull(error)
-      return
-    }
+    if (run === undefined || run.stage === 'store') return
     run.history.failures += 1
     if (!run.makesStuck) return
     try {
@@ -280,21 +275,5 @@ export class SenderQueue {
     } catch {
       // The next failure brings another attempt to tell of it.
     }
-  }
-
-  /**
-   * An outage passes by itself, but a full server waits for its operator. Until then an admin would
-   * take her removal of a member for under way. It is told once, because each write uses the reserve.
-   */
-  async #reportFull(cause: StoreError): Promise<void> {
-    const [{ stuck }, sender, [action]] = [this.#parts, this.#sender, this.waiting()]
-    if (action === undefined || this.failures < stuckAfterAttempts) return
-    const name = `${sender.name}:${action.id}`
-    if (stuck.has(name)) return
-    const subject = { id: action.id, name: action.name, user: sender.user }
-    const stage = this.#histories.get(action.id)?.failures ? 'apply' : 'decide'
-    await stuck
-      .report({ name, sender, subject, attempts: this.failures }, stage, cause)
-      .catch(() => undefined)
   }
 }

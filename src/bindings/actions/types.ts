@@ -171,7 +171,7 @@ export interface StuckAction {
   readonly user: string
   /** The device whose later actions wait. */
   readonly peerId: string
-  /** The function that fails, or that a full server keeps from running. */
+  /** The function that fails. */
   readonly stage: 'decide' | 'apply'
   /** The attempts of all back ends. */
   readonly attempts: number
