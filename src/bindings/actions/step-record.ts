@@ -52,9 +52,7 @@ export function recordOf(result: unknown): StepRecord {
   } catch {
     // The effect has happened, so a result that cannot be stored must not fail the step.
   }
-  const isBytes = ArrayBuffer.isView(result) || result instanceof ArrayBuffer
-  const lost: Exact = [isBytes || result instanceof Blob ? 'lost bytes' : 'lost']
-  return { text: withExact(json, JSON.stringify(lost)), has: 'nothing' }
+  return { text: withExact(json, JSON.stringify(['lost'] satisfies Exact)), has: 'nothing' }
 }
 
 function withExact(json: string | undefined, exact: string): string {
@@ -207,11 +205,10 @@ function read(exact: Exact, fail: () => never): unknown {
         exact[1],
         fail
       )
+    // Only 0.5.0 has written the first.
+    case 'lost bytes':
     case 'lost':
       return standIn(fail)
-    // Nobody makes a step for bytes that no later line needs.
-    case 'lost bytes':
-      return fail()
   }
 }
 

@@ -115,8 +115,15 @@ test('a result with a cycle, a huge one and a function can be awaited, and not u
   }
 })
 
-test('bytes that are too many fail at once', () => {
-  expect(() => repeated(Buffer.alloc(600_000))).toThrow(lacking)
+test('bytes that are too many fail only when they are used, also in a record of 0.5.0', () => {
+  const ofRelease = resultOf('{"exact":["lost bytes"]}', fail) as Buffer
+  for (const pdf of [repeated(Buffer.alloc(600_000)), ofRelease]) {
+    expect(() => pdf.length).toThrow(lacking)
+    expect(() => Buffer.isBuffer(pdf)).toThrow(lacking)
+    expect(() => Buffer.from(pdf)).toThrow(lacking)
+    expect(() => new Blob([pdf as never])).toThrow(lacking)
+    expect(() => JSON.stringify({ pdf })).toThrow(lacking)
+  }
 })
 
 test('the records of 0.4.0 are read, and that release finds its JSON in the new ones', () => {
