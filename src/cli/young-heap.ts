@@ -4,7 +4,7 @@
  * its start, so `dynamesh start` replaces its own process with one that has the flag. The process
  * id, the standard streams and the environment stay.
  */
-import { fstatSync } from 'node:fs'
+import { fstatSync, type Stats } from 'node:fs'
 import process from 'node:process'
 
 export const youngHeapFlag = '--max-semi-space-size=8'
@@ -20,7 +20,7 @@ export function restartWithSmallYoungHeap(): void {
   // Further file descriptors would be closed: a parent's channel, or a secret in /dev/fd/3.
   if (process.send !== undefined || /\/fd\/\d/.test([...argv, ...Object.values(env)].join())) return
   // A shell may have opened one that no argument names, such as the lock of `flock 9`.
-  if ([3, 4, 5, 6, 7, 8, 9].some(isOpenFile)) return
+  if (hasInheritedDescriptor()) return
   try {
     process.execve?.(execPath, [execPath, youngHeapFlag, ...argv.slice(1)], env)
   } catch {
@@ -28,11 +28,22 @@ export function restartWithSmallYoungHeap(): void {
   }
 }
 
-/** The descriptors that Node.js opens for itself are no files. */
-function isOpenFile(descriptor: number): boolean {
-  try {
-    return fstatSync(descriptor).isFile()
-  } catch {
-    return false
-  }
+/** For itself, Node.js opens no file, folder or socket, and only pipes of which it has both ends. */
+function hasInheritedDescriptor(): boolean {
+  const all = [...descriptorsToBeClosed()]
+  const isOneEnd = (pipe: Stats): boolean => all.filter(({ ino }) => ino === pipe.ino).length !== 2
+  return all.some(
+    each =>
+      each.isFile() || each.isDirectory() || each.isSocket() || (each.isFIFO() && isOneEnd(each))
+  )
+}
+
+/** Node.js marks those up to 15 for that, and the further ones up to the first gap. */
+function* descriptorsToBeClosed(): Iterable<Stats> {
+  for (let descriptor = 3; ; descriptor++)
+    try {
+      yield fstatSync(descriptor)
+    } catch {
+      if (descriptor > 15) return
+    }
 }

@@ -26,7 +26,7 @@ async function started(before: string, flags: string) {
   onTestFinished(() => rm(cwd, { recursive: true, force: true }))
   await writeFile(join(cwd, 'secret'), createSecret(), { mode: 0o600 })
   const start = `exec "$0" "$1" start --cluster shop --data data --port 0 --ws-port 0 --json`
-  const peer = spawn('sh', ['-c', `${before}\n${start} ${flags}`, ...programWords], {
+  const peer = spawn('bash', ['-c', `${before}\n${start} ${flags}`, ...programWords], {
     cwd,
     env: { ...process.env, NODE_OPTIONS: '' }
   })
@@ -43,6 +43,9 @@ async function started(before: string, flags: string) {
 
 test.runIf(process.platform === 'linux').each([
   ['a file', '', '--secret-file secret', true],
+  ['a file, and a lock of bash,', 'exec {lock}>lock', '--secret-file secret', false],
+  ['a file, and a lock on a folder,', 'exec 9<.', '--secret-file secret', false],
+  ['a file, and a pipe to its script,', 'mkfifo up; exec 12<>up', '--secret-file secret', false],
   [
     'a file descriptor, which a new process would lack,',
     '',
