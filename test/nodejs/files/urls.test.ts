@@ -1,5 +1,6 @@
 /** The URL of a file: RFC 9110 and 9111, grants, and the bounds of downloads. */
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { DownloadTurns } from '../../../src/bindings/files/server/download-turns.ts'
 import { fileUrl } from '../../../src/entry/files-server.ts'
 import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { blobOf, sent, serve } from './file-server.ts'
@@ -124,8 +125,13 @@ async function downloading(clientTimeoutMs: number) {
   const ada = await open('ada')
   const photo = await ada.add('board', blobOf(10))
   await sent(ada)
-  return (user: string, signal: AbortSignal | null = null) =>
-    handle(new Request(ada.url(photo), { headers: { 'x-user': user }, signal }))
+  return (user: string, signal: AbortSignal | null = null, element = 'empty') =>
+    handle(
+      new Request(ada.url(photo), {
+        headers: { 'x-user': user, 'sec-fetch-dest': element },
+        signal
+      })
+    )
 }
 
 test('a download beyond the bound waits for its turn, and only too many of those are refused', async () => {
@@ -150,4 +156,28 @@ test('a download beyond the bound waits for its turn, and only too many of those
 test('a download that stands still ends', async () => {
   const { body } = await (await downloading(1000))('bob')
   await expect(body?.getReader().closed).rejects.toThrow('stood still')
+})
+
+test('a program that asks for a whole album before it reads gets 429, and an image waits on', async () => {
+  const download = await downloading(4000)
+  const open = await Promise.all(Array.from({ length: 128 }, () => download('bob')))
+  const image = download('bob', null, 'image')
+  expect((await download('bob')).status).toBe(429)
+  const sizes = await Promise.all(open.map(async answer => (await answer.bytes()).length))
+  expect(new Set([...sizes, (await (await image).bytes()).length])).toEqual(new Set([10]))
+})
+
+test('a download waits on for as long as an open one is being read', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const turns = new DownloadTurns(60_000)
+  const take = () => turns.take('bob', new Request('http://localhost'))
+  const [slow] = await Promise.all(Array.from({ length: 128 }, take))
+  const waiting = take()
+  for (let second = 0; second < 60; second++) {
+    await vi.advanceTimersByTimeAsync(1000)
+    slow?.moved()
+  }
+  slow?.end()
+  await expect(waiting).resolves.toHaveProperty('end')
 })

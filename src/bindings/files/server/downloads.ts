@@ -1,7 +1,7 @@
 /** Gives files, with the conditions and the ranges of RFC 9110, and bounds the open answers. */
 import { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
-import { DownloadTurns, type Reader } from './download-turns.ts'
+import { DownloadTurns, type Reader, type Turn } from './download-turns.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wraps } from './wrapped-storage.ts'
 
@@ -10,11 +10,12 @@ export const plainType = 'application/octet-stream'
 export class Downloads {
   readonly #files: StoredFiles
   readonly #silenceMs: number
-  readonly #turns = new DownloadTurns()
+  readonly #turns: DownloadTurns
 
   constructor(files: StoredFiles, silenceMs: number) {
     this.#files = files
     this.#silenceMs = silenceMs
+    this.#turns = new DownloadTurns(silenceMs)
   }
 
   /** What a device gets: the bytes, or the URL at which S3 has them. */
@@ -25,22 +26,22 @@ export class Downloads {
     if (storage.extended !== undefined && (request.method === 'HEAD' || isDirect))
       return this.serve(request, path, reader, headers)
     // A download that waits must not hold its file open.
-    const leave = await this.#turns.take(reader, request.signal)
+    const turn = await this.#turns.take(reader, request)
     let found: ReadableStream<Uint8Array> | URL | undefined
     try {
       found = await this.#files.read(path)
       // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
-      if (found instanceof URL) return (leave(), Response.json({ url: found.href }))
+      if (found instanceof URL) return (turn.end(), Response.json({ url: found.href }))
       // A device goes on where its download broke off, and `read` always begins at the start.
       const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
       const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
       const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))
-      const body = watched(wanted, request.signal, this.#silenceMs, leave)
+      const body = watched(wanted, request.signal, this.#silenceMs, turn)
       if (range === undefined) return new Response(body, { headers })
       const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
       return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
     } catch (error) {
-      leave()
+      turn.end()
       if (!(found instanceof URL)) await found?.cancel().catch(() => {})
       throw error
     }
@@ -73,15 +74,15 @@ export class Downloads {
 
   /** Has a turn while the stream is open, and ends it when its client leaves or stops reading. */
   async #bounded(
-    { signal }: Request,
+    request: Request,
     reader: Reader,
     open: () => Promise<ReadableStream<Uint8Array>>
   ): Promise<ReadableStream<Uint8Array>> {
-    const leave = await this.#turns.take(reader, signal)
+    const turn = await this.#turns.take(reader, request)
     try {
-      return watched(await open(), signal, this.#silenceMs, leave)
+      return watched(await open(), request.signal, this.#silenceMs, turn)
     } catch (error) {
-      leave()
+      turn.end()
       throw error
     }
   }
@@ -129,7 +130,7 @@ function watched(
   source: ReadableStream<Uint8Array>,
   left: AbortSignal,
   silenceMs: number,
-  onEnd: () => void
+  turn: Turn
 ): ReadableStream<Uint8Array> {
   const [parts, ended] = [source.getReader(), new AbortController()]
   let timer: ReturnType<typeof setTimeout> | undefined
@@ -138,7 +139,7 @@ function watched(
     ended.abort()
     clearTimeout(timer)
     parts.cancel().catch(() => {})
-    onEnd()
+    turn.end()
   }
   // Unlike `close` and `enqueue`, `error` does nothing to a stream that is over.
   const fail = (controller: ReadableStreamDefaultController, error?: unknown): void => {
@@ -146,6 +147,7 @@ function watched(
     controller.error(error ?? new StoreError('ERR_ABORTED', 'The download has stood still.'))
   }
   const moved = (controller: ReadableStreamDefaultController): void => {
+    turn.moved()
     clearTimeout(timer)
     timer = setTimeout(() => fail(controller), silenceMs)
     // An answer that nobody reads must not keep a process alive.
