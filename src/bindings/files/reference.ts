@@ -2,6 +2,7 @@
 import { fromHex, toHex } from '../../core/bytes/bytes.ts'
 import { sha256 } from '../../core/bytes/hash.ts'
 import { StoreError } from '../../core/errors.ts'
+import { keyBytesMax } from '../../core/limits.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 
 /** Plain JSON of about 200 bytes. Keep it whole, as in a register. */
@@ -18,8 +19,10 @@ export type FileReference = {
   readonly key?: string
 }
 
-export const nameBytesMax = 80
-const PATH = /^[a-z\d_-]{1,240}\/[a-z\d_-]{1,240}\/[\da-f]{32}$/
+const userBytesMax = 80
+/** Every list can be a group. */
+export const groupBytesMax: number = keyBytesMax
+const PATH = /^[a-z\d_-]{1,240}\/(?:[a-z\d_-]{240}_\/){0,12}[a-z\d_-]{1,240}\/[\da-f]{32}$/
 const SAFE_TYPE =
   /^(image\/(png|jpeg|gif|webp|avif|hei[cf])|(audio|video)\/(mp4|mpeg|ogg|webm|wav|aac|x-m4a|quicktime)|text\/plain)$/
 
@@ -36,34 +39,40 @@ export function safeType(type: string): string {
 export const isPath = (path: string): boolean => PATH.test(path)
 /** The segments of a path, which `nameOf` turns into names. */
 export const userOf = (path: string): string => path.split('/')[0] ?? ''
-export const groupOf = (path: string): string => path.split('/')[1] ?? ''
+export const groupOf = (path: string): string => path.split('/').slice(1, -1).join('/')
+/** A segment in one piece, so that it has the segments of its parts in it. */
+export const unfolded = (segment: string): string => segment.replaceAll('_/', '')
 export const isHash = (text: unknown): text is string =>
   typeof text === 'string' && /^[\da-f]{64}$/.test(text)
 
-/** A name as a part of a path: `board:42` is `board_3a42`. No file system mistakes two of these. */
+/**
+ * A name as a part of a path: `board:42` is `board_3a42`. No file system mistakes two of these. One
+ * that is too long for the name of a folder goes on in the next, after `_/`.
+ */
 export function segmentOf(name: unknown, what: string): string {
   const bytes = typeof name === 'string' && name.isWellFormed() ? [...utf8(name)] : []
-  if (bytes.length === 0 || bytes.length > nameBytesMax)
-    throw new StoreError('ERR_OPTIONS', `${what} must be a text of 1..${nameBytesMax} bytes.`)
-  return String.fromCharCode(...bytes).replace(
-    /[^a-z\d-]/g,
-    byte => `_${toHex(Uint8Array.of(byte.charCodeAt(0)))}`
-  )
+  if (bytes.length === 0 || bytes.length > groupBytesMax)
+    throw new StoreError('ERR_OPTIONS', `${what} must be a text of 1..${groupBytesMax} bytes.`)
+  return String.fromCharCode(...bytes)
+    .replace(/[^a-z\d-]/g, byte => `_${toHex(Uint8Array.of(byte.charCodeAt(0)))}`)
+    .replace(/.{240}(?=.)/g, '$&_/')
 }
 
 /** A longer name would not fit the name of a folder, so its hash stands for it. */
 export function segmentOfUser(user: string): string {
   const bytes = utf8(user)
-  return bytes.length > nameBytesMax ? `_h${toHex(sha256(bytes))}` : segmentOf(user, 'user')
+  return bytes.length > userBytesMax ? `_h${toHex(sha256(bytes))}` : segmentOf(user, 'user')
 }
 
 export const isUserSegment = (segment: string): boolean =>
-  /^_h[\da-f]{64}$/.test(segment) || nameOf(segment) !== undefined
+  /^_h[\da-f]{64}$/.test(segment) || nameOf(segment, userBytesMax) !== undefined
 
 /** The name of which `segment` is the only spelling, if there is one. */
-export function nameOf(segment: string): string | undefined {
-  const bytes = fromHex(segment.replace(/_(..)|./g, (all, hex?: string) => hex ?? toHex(utf8(all))))
-  const name = bytes !== undefined && bytes.length <= nameBytesMax ? textOf(bytes) : undefined
+export function nameOf(segment: string, bytesMax: number = groupBytesMax): string | undefined {
+  const bytes = fromHex(
+    unfolded(segment).replace(/_(..)|./g, (all, hex?: string) => hex ?? toHex(utf8(all)))
+  )
+  const name = bytes !== undefined && bytes.length <= bytesMax ? textOf(bytes) : undefined
   return name && segmentOf(name, 'A name') === segment ? name : undefined
 }
 

@@ -44,9 +44,9 @@ export async function namesIn(folder: string): Promise<string[]> {
   return (await readdir(folder).catch(unlessMissing)) ?? []
 }
 
-/** A stray file can have the name that a folder would have. */
+/** A stray file can have the name that a folder would have, and a reference may name any path. */
 export function unlessMissing(error: unknown): undefined {
   const { code } = error as NodeJS.ErrnoException
-  if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
+  if (code !== 'ENOENT' && code !== 'ENOTDIR' && code !== 'ENAMETOOLONG') throw error
   return undefined
 }

@@ -2,7 +2,7 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { serveActions } from '../actions/calls.ts'
 import type { ActionServer } from '../actions/types.ts'
-import { segmentOf } from '../files/reference.ts'
+import { segmentOf, unfolded } from '../files/reference.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
 import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
 import type { HttpLogin } from '../http/options.ts'
@@ -92,5 +92,7 @@ export function startRules(
 /** A request for a file names its groups. So a photo costs the reads of one team, and not of all. */
 function teamsOfRequest({ url }: Request, filesAt: string): (team: string) => boolean {
   const isForFile = new URL(url).pathname.startsWith(`${filesAt}/`)
-  return team => !isForFile || url.includes(segmentOf(listOf('', team), 'group'))
+  // A copy names its source in the query, where a slash is escaped.
+  const path = unfolded(url.replaceAll(/%2f/gi, '/'))
+  return team => !isForFile || path.includes(segmentOf(listOf('', team), 'group'))
 }

@@ -8,7 +8,7 @@ import { kindOf, utf8 } from '../../support/text.ts'
 import { userInKey } from '../../support/user-name.ts'
 
 const hashDigits = 19
-/** A group of files has a name of 80 bytes, which begins with a collection's name and a colon. */
+/** Stored lists are named by this bound. It left room for a collection in a group of 80 bytes. */
 const userGroupLengthMax = 47
 const foundedId = /^([\da-z]{19})([\da-z]{1,7}):[\da-z]{8}$/
 const chosenId = /^\w[\w-]{0,35}$/

@@ -9,7 +9,7 @@ export const teamLimits = {
   /** Members who were removed while a link was open. Past it, the oldest links end. */
   barred: 2000,
   nameBytes: 1024,
-  /** Of a collection or a role. With a team's id, it must fit the name of a group of files. */
+  /** Of a collection or a role. */
   ruleNameBytes: 32,
   collections: 100,
   /** Grants that a ticket keeps free for the app's own. */

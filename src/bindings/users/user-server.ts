@@ -7,7 +7,7 @@ import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { utf8, utf8Bytes } from '../../support/text.ts'
 import { mustBeUser } from '../../support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { nameBytesMax } from '../files/reference.ts'
+import { groupBytesMax } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
 import type { InnerSessionHandler } from '../session/handler.ts'
 import { eraseGroup, lastWritesMs, type NamesUnder } from '../teams/erasing.ts'
@@ -43,7 +43,7 @@ export function serveUsersOn(
     // `cart:${id}` with an empty id must not erase the carts of all users.
     if (typeof prefix !== 'string' || !/[^:/]$/.test(prefix))
       throw new StoreError('ERR_OPTIONS', 'eraseGroup needs a text that ends in neither : nor /.')
-    const mayHaveFiles = utf8Bytes(prefix) <= nameBytesMax
+    const mayHaveFiles = utf8Bytes(prefix) <= groupBytesMax
     await eraseGroup(peer, prefix, { ...parts, files: mayHaveFiles ? files : undefined })
   }
 

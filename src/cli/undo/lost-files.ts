@@ -128,7 +128,8 @@ export class LostFiles {
     if (process.getuid?.() !== 0) return
     let owner = await stat(uploads)
     if (owner.uid === 0) owner = await stat(dirname(uploads))
-    for (const name of [path, dirname(path), dirname(dirname(path)), '.drafts', '.'])
+    const names = path.split('/').map((_, at, all) => join(...all.slice(0, at + 1)))
+    for (const name of [...names, '.drafts', '.'])
       await chown(join(uploads, name), owner.uid, owner.gid).catch(() => undefined)
   }
 }

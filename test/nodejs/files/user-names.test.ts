@@ -1,4 +1,4 @@
-/** The longest name of a user, in actions and files. */
+/** The longest name of a user, in actions and files, and the longest name of a group. */
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { actionsOf, defineAction, serveActions } from '../../../src/entry/actions.ts'
@@ -50,4 +50,33 @@ test.each(storages)('the longest name owns its files in %s', async kind => {
   await sent(ada)
   expect(await handle.deleteGroup('board:1')).toEqual({ files: 1, bytes: 10 })
   await expect(open('cyd', { user: `${longest}!` })).rejects.toThrow(/1\.\.512 bytes/)
+})
+
+test.each(storages)('a long list has files like any other in %s', async kind => {
+  // The segment of the first group just fills one folder's name, and its subgroups need more.
+  const full = `board:${'A'.repeat(77)}x`
+  const bytesMax = kind === storages[0] ? 1024 : 300
+  const [deep, other] = [`${full}:`.padEnd(bytesMax, 'Z'), `${full}y`]
+  const login = ({ headers }: Request) => {
+    const user = headers.get('x-user') ?? ''
+    return { user, grants: user === 'cyd' ? [{ prefix: other, read: true }] : grants }
+  }
+  const { open, handle } = await serveOn(kind, { login })
+  const [ada, ben, cyd] = [await open('ada'), await open('ben'), await open('cyd')]
+  const add = (group: string) => ada.add(group, blobOf(10))
+  const [short, photo, beside] = [await add(full), await add(deep), await add(other)]
+  await sent(ada)
+  expect([(await ben.get(photo)).size, (await cyd.get(beside)).size]).toEqual([10, 10])
+  await expect(cyd.get(photo)).rejects.toMatchObject(code('ERR_FORBIDDEN'))
+  const first = await handle.list(full, { subgroups: true, limit: 1 })
+  const second = await handle.list(full, { subgroups: true, after: first.next })
+  expect([...first.files, ...second.files].map(({ path }) => path)).toEqual([
+    short.path,
+    photo.path
+  ])
+  await ada.copy(photo, deep)
+  await sent(ada)
+  expect(await handle.deleteGroup(deep)).toEqual({ files: 2, bytes: 20 })
+  expect(await handle.deleteGroup('board', { subgroups: true })).toEqual({ files: 2, bytes: 20 })
+  await expect(add('x'.repeat(1025))).rejects.toThrow(/1\.\.1024 bytes/)
 })

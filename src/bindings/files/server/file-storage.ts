@@ -1,4 +1,5 @@
 /** Where the handler keeps files. A path is `user/group/id`, and is written once. */
+import { unfolded } from '../reference.ts'
 import type { SignedPart } from '../remote.ts'
 
 /** What a device says of a file before it sends the bytes. */
@@ -110,6 +111,7 @@ export const arrivalsFolder = '.arrived'
 /** As with grants, `board:4` has the subgroups `board:4/a` and `board:4:b`, and not `board:42`. */
 export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {
   if (segment === group) return true
-  const starts = /_(2f|3a)$/.test(group) ? [group] : [`${group}_2f`, `${group}_3a`]
-  return hasSubgroups && starts.some(start => segment.startsWith(start))
+  const whole = unfolded(group)
+  const starts = /_(2f|3a)$/.test(whole) ? [whole] : [`${whole}_2f`, `${whole}_3a`]
+  return hasSubgroups && starts.some(start => unfolded(segment).startsWith(start))
 }

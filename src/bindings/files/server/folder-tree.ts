@@ -13,6 +13,9 @@ interface Walk {
 
 const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EISDIR']
 
+/** True for a folder that has only a part of a long group's name. */
+const goesOn = (name: string): boolean => /^[a-z\d_-]{240}_$/.test(name)
+
 export async function fileAt(root: string, path: string): Promise<StoredFile | undefined> {
   const found = await stat(join(root, path)).catch(unlessMissing)
   return found?.isFile() === true
@@ -25,16 +28,21 @@ export async function* filesIn(
   root: string,
   { user, isWanted = () => true, after = '' }: Walk
 ): AsyncGenerator<StoredFile> {
-  const foldersIn = async (parent: string): Promise<string[]> =>
+  const foldersIn = async (parent: string, isTaken: (name: string) => boolean): Promise<string[]> =>
     (await namesIn(join(root, parent)))
-      .filter(name =>
-        parent === '' ? isUserSegment(name) : nameOf(name) !== undefined && isWanted(name)
-      )
+      .filter(isTaken)
       .map(name => `${parent}${name}/`)
       .filter(folder => folder >= after.slice(0, folder.length))
       .sort()
-  for (const ofUser of user === undefined ? await foldersIn('') : [`${user}/`])
-    for (const ofGroup of await foldersIn(ofUser))
+  async function* groupsIn(ofUser: string, begun: string): AsyncGenerator<string> {
+    const isGroup = (name: string): boolean =>
+      nameOf(begun + name) !== undefined && isWanted(begun + name)
+    for (const folder of await foldersIn(ofUser + begun, name => goesOn(name) || isGroup(name)))
+      if (folder.endsWith('_/')) yield* groupsIn(ofUser, folder.slice(ofUser.length))
+      else yield folder
+  }
+  for (const ofUser of user === undefined ? await foldersIn('', isUserSegment) : [`${user}/`])
+    for await (const ofGroup of groupsIn(ofUser, ''))
       for (const id of (await namesIn(join(root, ofGroup))).sort()) {
         const path = ofGroup + id
         const file = path > after && isPath(path) ? await fileAt(root, path) : undefined

@@ -164,7 +164,7 @@ export class StoredFiles {
     const reader = new OptionReader('list options', options, ['subgroups', 'after', 'limit'])
     const [limit, after] = [
       reader.integer('limit', 1000, 1, 10_000),
-      reader.text('after', '', 1024)
+      reader.text('after', '', 4096)
     ]
     if (after !== '' && !isPath(after))
       reader.problem('ERR_OPTIONS', 'after must be the next of a page')
