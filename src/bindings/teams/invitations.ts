@@ -3,7 +3,7 @@
  * the public key, and a guest sends a signature of her own name. An action's input is stored, and is
  * in backups, but whoever reads that signature there cannot join with it.
  *
- * A page loads this file only when it invites or joins.
+ * A page does not load this file on demand: after a deploy, its script would be gone.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../core/bytes/bytes.ts'

@@ -11,6 +11,7 @@ import { following } from '../parts/work.ts'
 import { teamsMaxOf } from './grants.ts'
 import { newTeamId } from './ids.ts'
 import { checkedInput, type Input } from './inputs.ts'
+import { proofOf } from './invitations.ts'
 import { errorOf, errorOfReason } from './refusals.ts'
 import { checkedRules, type CheckedRules, type TeamRules } from './rules.ts'
 import { aboutId, actionName, membersIn, teamListOf } from './stored.ts'
@@ -85,7 +86,7 @@ class PageTeams implements Teams, TeamParts {
   }
 
   readonly join: Teams['join'] = async code => {
-    const proof = (await import('./invitations.ts')).proofOf(code, this.user)
+    const proof = proofOf(code, this.user)
     await this.ask({ type: 'join', ...proof })
     return proof.team
   }

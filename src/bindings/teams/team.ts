@@ -1,6 +1,7 @@
 /** The object for one team of a page's user. */
 import type { Live } from '../../support/live.ts'
 import { lifetimeOf, type Input } from './inputs.ts'
+import { newInvitation } from './invitations.ts'
 import { accessesOfRole, allows, mustBeRole, type CheckedRules, type Verb } from './rules.ts'
 import type { MembersState, Team, TeamInfo } from './types.ts'
 
@@ -30,7 +31,7 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
     invite: async (role, options) => {
       mustBeRole(rules, role)
       const lifetimeMs = lifetimeOf(options)
-      const invitation = (await import('./invitations.ts')).newInvitation(team)
+      const invitation = newInvitation(team)
       await parts.ask({ type: 'invite', team, id: invitation.id, role, lifetimeMs })
       return invitation
     },

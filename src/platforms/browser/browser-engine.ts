@@ -7,6 +7,7 @@ import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addre
 import { EarlyDial } from '../../adapters/libp2p/dialling/early-dial.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
 import { supplyMissingChannel } from '../../adapters/libp2p/patches/missing-channel.ts'
+import { needsMemberTransport } from '../../adapters/libp2p/transport-on-demand.ts'
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
 import type { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
@@ -114,6 +115,24 @@ export function prepareToLead(
       options,
       term
     )
+  }
+}
+
+/**
+ * After a deploy, the scripts of an open tab are gone from the site. So a tab fetches the member's
+ * script now if it would need it later: to take over as a member, or to fall back on WebRTC.
+ */
+export async function fetchWhatMayBeNeeded(
+  loadMember: LoadMember,
+  peer: Peer,
+  { join }: CheckedPeerOptions
+): Promise<void> {
+  try {
+    const isMember =
+      peer.status().settling || peer.members().some(({ self, weight }) => self && weight > 0)
+    if (isMember || join.some(needsMemberTransport)) await loadMember()
+  } catch {
+    // The peer has stopped, or the page is offline. Whatever needs the script asks for it again.
   }
 }
 

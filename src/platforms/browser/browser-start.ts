@@ -57,8 +57,12 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   checkedStorages()
   const name = `dynamesh:${checked.storage}`
   const [clock, logReader] = [workerClock(), new LogReader()]
-  const load: TabPlatform['load'] = async () =>
-    (await engine()).prepareToLead(member, { name, logReader }, clock, options, checked)
+  const started = Promise.withResolvers<Peer>()
+  const load: TabPlatform['load'] = async () => {
+    const { prepareToLead, fetchWhatMayBeNeeded } = await engine()
+    void started.promise.then(peer => fetchWhatMayBeNeeded(member, peer, checked))
+    return prepareToLead(member, { name, logReader }, clock, options, checked)
+  }
   const platform: TabPlatform = {
     name,
     version: libraryVersion,
@@ -99,7 +103,8 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   }
   const tab = new Tab(platform, checked)
   await tab.start()
-  return new PublicPeer(new TabLink(tab))
+  started.resolve(new PublicPeer(new TabLink(tab)))
+  return started.promise
 }
 
 /** An answer that only confirms the cache has a few hundred bytes. */
