@@ -76,6 +76,8 @@ export type LeaveProgress = Pick<PeerStatus, 'moves' | 'keys'>
 export interface LocalAccess extends Access {
   export(): AsyncIterable<Uint8Array>
   import(backup: AsyncIterable<Uint8Array>, stale: ImportOptions['stale']): Promise<ImportResult>
+  /** Resolves when the peer's process begins to do nothing for that long. */
+  holdStill(forMs: number): Promise<void>
   /** Resolves when the peer has left. The signal aborts the wait, but the peer keeps leaving. */
   leave(tell: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>
 }

@@ -91,7 +91,8 @@ async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSum
     // A user may upload a database too, and that is only bytes.
     const isOwn = !name.startsWith(`${appNames.uploads}/`)
     if (isOwn && (await isPartOfDatabase(file))) continue
-    const source = isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch) : file
+    const source =
+      isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch, saving.access) : file
     if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
   }
   return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }

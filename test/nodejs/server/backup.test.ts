@@ -20,6 +20,7 @@ import { packTar, unpackTar } from 'modern-tar'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createKey } from '../../../src/entry/server.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
+import { runProcess } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { addOne, backEnd, browserAt, countOf, countsOf, delivered, listening } from './app.ts'
 
@@ -79,6 +80,40 @@ test('one command saves an app while users write, and one restores it from the f
   // The device came with its ticket from before the restore, and has fetched a new one.
   expect(next.mesh.peer.metrics()['hello.refused']).toBeGreaterThan(0)
   expect(next.warnings).toEqual([])
+})
+
+test('a database without a log takes every write during a backup, and is saved whole', async () => {
+  const [{ data }, folder] = [await backEnd(), await temporaryFolder()]
+  using orders = new DatabaseSync(join(data, 'orders.db'))
+  orders.exec(`pragma synchronous = off; create table orders (what); create table total (count);
+    with recursive n(i) as (select 1 union all select i + 1 from n where i < 5000)
+    insert into orders select randomblob(1000) from n; insert into total values (5000)`)
+  // A database that is closed must not get a log of another user beside it.
+  const closed = new DatabaseSync(join(data, 'closed.db'))
+  closed.exec('pragma journal_mode = wal; create table notes (text)')
+  closed.close()
+  const failures: unknown[] = []
+  const ordering = setInterval(() => {
+    try {
+      orders.exec(
+        "begin; insert into orders values ('tea'); update total set count = count + 1; commit"
+      )
+    } catch (error) {
+      failures.push(error)
+    }
+  }, 2)
+  const [file, again] = [join(folder, 'file'), join(folder, 'data')]
+  const saved = await runProcess(['backup', file, '--data', data]).finally(() =>
+    clearInterval(ordering)
+  )
+  expect([saved.code, failures], saved.stderr).toEqual([0, []])
+  expect((await readdir(data)).filter(name => name.includes('.db-'))).toEqual([])
+
+  await runCommand(['restore', file, '--data', again])
+  using restored = new DatabaseSync(join(again, 'orders.db'))
+  expect(restored.prepare('pragma integrity_check').get()).toEqual({ integrity_check: 'ok' })
+  const missing = restored.prepare('select count - (select count(*) from orders) as n from total')
+  expect(missing.get()).toEqual({ n: 0 })
 })
 
 test('a backup without the key says so, and so does the start after its restore', async () => {

@@ -106,6 +106,7 @@ export async function controlClient(
     place: async key =>
       parseKeyed<KeyPlacement>((await ask('place', { key: toBase64Url(key) })) as Plain),
     status: async () => (await ask('status', {})) as PeerStatus,
+    holdStill: async forMs => void (await ask('holdStill', { forMs })),
     planChange: async change => (await ask('plan', { change })) as ChangePlan,
     evict: async (peer, { force, signal }) =>
       parse(

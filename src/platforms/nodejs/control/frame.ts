@@ -50,3 +50,6 @@ function malformed(how: string): StoreError {
     `A frame on the control socket ${how}; are both sides of the same version of dynamesh?`
   )
 }
+
+/** The longest that a backup may block the app. */
+export const holdStillMsMax = 4000

@@ -18,7 +18,7 @@ import { plainDetails, toStoreError } from './plain-error.ts'
 import { changesPages, rangePages, type ListPage } from './list-pages.ts'
 import type { RingTools } from './ring-tools.ts'
 import { claimEndpoint } from './endpoint.ts'
-import { decodeFrame, headBytesMax, type ControlFrame } from './frame.ts'
+import { decodeFrame, headBytesMax, holdStillMsMax, type ControlFrame } from './frame.ts'
 import { pageLines } from './list-lines.ts'
 import { decodeWrites, getMany, putMany } from './many-keys.ts'
 import {
@@ -144,7 +144,19 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
     sendJson(response, await peer.expireTickets(textField(head, 'peer') ?? '', { signal })),
   revoke: async ({ peer, head, signal, response }) =>
     sendJson(response, await peer.revoke(textField(head, 'peer') ?? '', { signal })),
+  holdStill,
   leave: streamLeave
+}
+
+/**
+ * Blocks this thread, so that a backup can copy a database of the app between two of its writes.
+ * The answer goes first, and tells the command that it may begin.
+ */
+async function holdStill({ head, response }: Call): Promise<void> {
+  sendJson(response, {})
+  await finished(response)
+  const forMs = Math.min(numberField(head, 'forMs') ?? 0, holdStillMsMax)
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs)
 }
 
 /** Opens the control endpoint of `peer`, whose data is in `folder`. */
