@@ -15,7 +15,7 @@ import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { checkedLogin, mustGrantKey, mustGrantList, type Login } from '../http/login.ts'
 import type { HttpLogin } from '../http/options.ts'
-import { jsonCopy } from './json-copy.ts'
+import { plainEntries } from './plain-entries.ts'
 
 type Readable<Value> = Pick<Collection<Value>, 'peer' | 'list' | 'decode' | 'isEncrypted'>
 
@@ -125,11 +125,13 @@ function rowsOf<Value>(
   items: readonly { readonly id: string; readonly siblings: readonly SiblingInfo[] }[]
 ): Pick<RenderedRows<Value>, 'entries' | 'writes'> {
   return {
-    entries: items.flatMap(({ id, siblings }) => {
-      const { value } = collection.decode(id, siblings)
-      // This throws for a value that JSON would change, such as a Date. It would not hydrate.
-      return value === undefined ? [] : [{ id, value: jsonCopy(value) }]
-    }),
+    entries: plainEntries(
+      collection.list,
+      items.flatMap(({ id, siblings }) => {
+        const { value } = collection.decode(id, siblings)
+        return value === undefined ? [] : [{ id, value }]
+      })
+    ),
     writes: items.map(({ id, siblings }) => [id, siblings.map(writeOf)])
   }
 }

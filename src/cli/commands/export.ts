@@ -6,7 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { counted } from '../../core/text/counted.ts'
 import type { GetOptions } from '../../store/api/requests.ts'
-import { printableJson } from '../../support/escape.ts'
+import { keyText, printableJson } from '../../support/escape.ts'
 import type { Access } from '../access/access.ts'
 import { withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions, currentItems, currentKeys } from '../entries/current-items.ts'
@@ -34,6 +34,8 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { exportedRecord } from '../transfer/records.ts'
 
 const charactersPerWrite = 65_536
+/** So many entries are named that the model cannot read, or JSON cannot hold. */
+const namedMax = 10
 
 export const exportCommand: Command = {
   name: 'export',
@@ -72,7 +74,10 @@ export const exportCommand: Command = {
       const items = itemsOf(access, selection, bulkOptions(invocation, terminal), terminal)
       // Lines that scroll by show the progress themselves.
       const isScrolling = file === undefined && terminal.stdoutIsTerminal
-      const status = isScrolling ? { redraw: () => {} } : terminal
+      const status: Pick<Terminal, 'redraw' | 'note'> = {
+        redraw: text => (isScrolling ? undefined : terminal.redraw(text)),
+        note: text => (invocation.switch('json') ? undefined : terminal.note(text))
+      }
       const copy = (write: Write) => writeLines(items, formats, selection, status, write)
       return file === undefined ? copy(chunk => terminal.printBytes(chunk)) : save(file, copy)
     })
@@ -105,17 +110,20 @@ async function writeLines(
   items: AsyncIterable<Current>,
   formats: KeyFormats,
   selection: Selection,
-  terminal: Pick<Terminal, 'redraw'>,
+  terminal: Pick<Terminal, 'redraw' | 'note'>,
   write: Write
 ): Promise<{ readonly entries: number; readonly asBytes: number }> {
-  let [text, entries, asBytes] = ['', 0, 0]
+  let [text, entries, asBytes, unread] = ['', 0, 0, 0]
   try {
     for await (const { key, siblings } of items) {
       if (valuesOf(siblings).length === 0 || !isSelected(selection, key)) continue
-      const record = exportedRecord(key, siblings, formats.of(key))
+      const format = formats.of(key)
+      const record = exportedRecord(key, siblings, format)
       text += `${printableJson(record)}\n`
       entries++
       if (record.kind === 'bytes') asBytes++
+      if (record.kind === 'bytes' && format !== undefined && ++unread <= namedMax)
+        terminal.note(`warning: ${keyText(key)} goes out as its stored bytes`)
       if (text.length < charactersPerWrite) continue
       terminal.redraw(`exporting: ${entries} entries`)
       await write(Buffer.from(text))

@@ -58,7 +58,8 @@ export const importCommand: Command = {
       const rules = {
         list: selection?.list,
         idField: invocation.text('id') ?? 'id',
-        typeOf: (list: string) => plain(formats.optionsOf(list)?.of)
+        typeOf: (list: string) => plain(formats.optionsOf(list)?.of),
+        formatOf: (key: Uint8Array) => formats.of(key)
       }
       const options = bulkOptions(invocation, terminal)
       const erased = new ErasedUsers(access, options)

@@ -11,15 +11,19 @@ export function differenceText(before: unknown, after: unknown): string {
     return `${shortJson(before)} -> ${shortJson(after)}`
   const [one, other] = [fieldsOf(before), fieldsOf(after)]
   return [...new Set([...one.keys(), ...other.keys()])]
-    .filter(name => JSON.stringify(one.get(name)) !== JSON.stringify(other.get(name)))
+    .filter(name => jsonOf(one.get(name)) !== jsonOf(other.get(name)))
     .map(name => `${printable(name)}: ${shortJson(one.get(name))} -> ${shortJson(other.get(name))}`)
     .join(', ')
 }
+
+/** A codec may give a `BigInt` for a large number. */
+export const jsonOf = (value: unknown): string | undefined =>
+  JSON.stringify(value, (_name, part: unknown) => (typeof part === 'bigint' ? String(part) : part))
 
 const fieldsOf = (value: unknown): ReadonlyMap<string, unknown> =>
   new Map(Object.entries(value as object))
 
 function shortJson(value: unknown): string {
-  const text = value === undefined ? '(none)' : JSON.stringify(value)
+  const text = jsonOf(value) ?? '(none)'
   return printable(text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text)
 }

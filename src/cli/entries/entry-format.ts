@@ -4,6 +4,7 @@
  */
 import { hash, randomBytes } from 'node:crypto'
 import { decodeUtf8 } from '../../support/escape.ts'
+import { StoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type {
   CodecCollectionOptions,
@@ -63,7 +64,10 @@ export class EntryFormat {
   }
 
   read(siblings: Siblings): Decoded<unknown> {
-    return this.#format.read(siblings)
+    const decoded = this.#format.read(siblings)
+    if (!isTooDeep(decoded.value)) return decoded
+    const message = `The value is nested deeper than ${shownDepthMax} levels.`
+    return { ...decoded, value: undefined, error: new StoreError('ERR_VALUE_TOO_DEEP', message) }
   }
 
   /** The bytes that stand for all of the siblings. Throws if one cannot be read. */
@@ -99,9 +103,36 @@ export class EntryFormat {
       : bytes
   }
 
+  /** True if a new entry could have this value. */
+  takes(value: unknown): boolean {
+    try {
+      this.edit([], this.completed(value, undefined))
+      return true
+    } catch {
+      return false
+    }
+  }
+
   #isSame(one: unknown, other: unknown): boolean {
     return this.type === undefined ? isSameData(one, other) : isSameJson(one, other)
   }
+}
+
+/** `JSON.parse` reads any depth, but `JSON.stringify` overflows the stack at a few thousand. */
+const shownDepthMax = 1000
+
+function isTooDeep(value: unknown): boolean {
+  const seen = new Set<unknown>()
+  const isNewPart = (part: unknown): part is object =>
+    typeof part === 'object' &&
+    part !== null &&
+    !ArrayBuffer.isView(part) &&
+    !seen.has(part) &&
+    seen.add(part).has(part)
+  let level = [value].filter(isNewPart)
+  for (let depth = 0; depth < shownDepthMax && level.length > 0; depth++)
+    level = level.flatMap((part): unknown[] => Object.values(part)).filter(isNewPart)
+  return level.length > 0
 }
 
 /** `undefined` for a key that no collection has. */

@@ -7,6 +7,7 @@
  * A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
  */
 import { StoreError } from '../../core/errors.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import { json } from '../../store/collections/json-codec.ts'
@@ -32,8 +33,13 @@ export interface RecordRules {
   readonly list: string | undefined
   readonly idField: string
   readonly typeOf: (list: string) => DataType<unknown> | undefined
+  readonly formatOf: (key: Uint8Array) => EntryFormat | undefined
 }
 
+/** An app may say "never" with a number that no `Date` holds. */
+const latestMs = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
+
+const kinds: readonly unknown[] = ['json', 'text', 'bytes']
 const ownFields = new Set(['list', 'key', 'kind', 'value', 'expiresAt'])
 
 export function exportedRecord(
@@ -45,8 +51,8 @@ export function exportedRecord(
   const expiresAtMs = keptExpiryMs(siblings)
   return {
     ...(list === undefined ? { key: keyText(key) } : { list, id }),
-    ...(format === undefined ? untypedValue(siblings) : typedValue(siblings, format)),
-    ...(expiresAtMs > 0 && { expiresAt: new Date(expiresAtMs).toISOString() })
+    ...(format === undefined ? untypedValue(key, siblings) : typedValue(siblings, format)),
+    ...(expiresAtMs > 0 && { expiresAt: new Date(Math.min(expiresAtMs, latestMs)).toISOString() })
   }
 }
 
@@ -54,7 +60,7 @@ export function exportedRecord(
 function typedValue(siblings: Siblings, format: EntryFormat): ExportedRecord {
   const { value, error, newerVersion } = format.read(siblings)
   const isWhole = error === undefined && newerVersion === undefined
-  return isWhole && (format.type !== undefined || isJson(value))
+  return isWhole && (isJson(value) || (format.type !== undefined && format.takes(value)))
     ? { value }
     : asBytes(valuesOf(siblings))
 }
@@ -68,10 +74,13 @@ function isJson(value: unknown): boolean {
   }
 }
 
-function untypedValue(siblings: Siblings): ExportedRecord {
+function untypedValue(key: Uint8Array, siblings: Siblings): ExportedRecord {
   const values = valuesOf(siblings)
   const [only, other] = readableValues(values)
-  if (other === undefined && only?.kind === 'entry') return { value: only.value }
+  // No collection has an id that is no text, so an import could not make that entry again.
+  const hasOddId = partsOf(key) !== undefined && entryNameOf(key) === undefined
+  if (other === undefined && only?.kind === 'entry')
+    return hasOddId ? asBytes(values) : { value: only.value }
   const text = other === undefined && values[0] ? decodeUtf8(values[0]) : undefined
   if (text === undefined || text.includes('\0')) return asBytes(values)
   return only?.kind === 'json' && JSON.stringify(only.value) === text
@@ -107,13 +116,37 @@ function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): bo
   const { list, idField, typeOf } = rules
   if (!fields.has('value')) return false
   if (![...fields.keys()].every(name => name === idField || ownFields.has(name))) return false
-  return list === undefined || fields.has('list') || !hasField(typeOf(list), 'value')
+  if (list === undefined || fields.has('list')) return true
+  return !hasField(typeOf(list), 'value') && isWrappedWithoutList(fields, rules)
+}
+
+/**
+ * `{"id":"may","value":310}` may be a record whose list was taken off, or the row of a table. Plain
+ * JSON takes both, so nobody can tell. An object under `value` is taken for the entry itself.
+ */
+function isWrappedWithoutList(fields: ReadonlyMap<string, unknown>, rules: RecordRules): boolean {
+  const [value, kind] = [fields.get('value'), fields.get('kind')]
+  // An export names a key that is not two texts in this way.
+  if (!fields.has(rules.idField)) return true
+  if (kindOf(value) === 'an object' && kind === undefined && !fields.has('key')) return true
+  const row = rowOf(new Map(fields), rules)
+  const format = rules.formatOf(row.key)
+  if (format?.takes(row.entry) !== true) return true
+  const isRecord = kind === undefined ? format.takes(value) : kinds.includes(kind)
+  if (!isRecord || (fields.has('key') && rules.idField !== 'key')) return false
+  throw bad(
+    'the field value may be a column of a row, or the whole entry. Say which by a record with a ' +
+      `list, like {"list":${JSON.stringify(rules.list)},"id":…,"value":ENTRY}`
+  )
 }
 
 const hasField = (type: DataType<unknown> | undefined, name: string): boolean =>
   type?.fallbackOf !== undefined && type.typeOf?.(name) !== undefined
 
-function rowOf(fields: Map<string, unknown>, rules: RecordRules): ImportedRecord {
+function rowOf(
+  fields: Map<string, unknown>,
+  rules: RecordRules
+): ImportedRecord & { readonly entry: unknown } {
   const { list, idField, typeOf } = rules
   if (list === undefined && fields.has('list')) {
     const other = [...fields.keys()].find(name => name !== idField && !ownFields.has(name))

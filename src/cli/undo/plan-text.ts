@@ -1,7 +1,7 @@
 /** What an undo would change, for people and for programs. */
 import { counted } from '../../core/text/counted.ts'
 import { keyText, printable, printableJson } from '../../support/escape.ts'
-import { differenceText } from '../entries/difference.ts'
+import { differenceText, jsonOf } from '../entries/difference.ts'
 import type { Change, Plan, Planning } from './plan.ts'
 
 const linesPerKindMax = 20
@@ -50,6 +50,9 @@ export function planText(plan: Plan, { saved, files }: Planning, isWhole: boolea
   ].join('\n')
 }
 
+const plain = (value: unknown): unknown =>
+  value === undefined ? undefined : JSON.parse(jsonOf(value) ?? 'null')
+
 export function planJson(plan: Plan, { saved, files }: Planning): object {
   const [broughtBack, changed, deleted] = kinds.map(kind => ofKind(plan, kind).length)
   return {
@@ -66,8 +69,8 @@ export function planJson(plan: Plan, { saved, files }: Planning): object {
     changes: plan.changes.map(({ key, kind, before, after }) => ({
       key: keyText(key),
       kind,
-      before,
-      after
+      before: plain(before),
+      after: plain(after)
     }))
   }
 }

@@ -4,7 +4,6 @@
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { documentOf, logOf } from '../../core/document-log.ts'
-import { isStoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
@@ -194,10 +193,9 @@ function edited(
   try {
     const bytes = format.edit(base, value) ?? (isWhole ? undefined : format.merge(base))
     return bytes === undefined ? [] : [bytes]
-  } catch (error) {
-    // The edit would be too large, or the siblings cannot be read together.
-    if (isStoreError(error)) return valuesOf(then)
-    throw error
+  } catch {
+    // The edit would be too large, the siblings cannot be read together, or the app's codec throws.
+    return valuesOf(then)
   }
 }
 
