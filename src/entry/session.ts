@@ -18,6 +18,7 @@ export type {
   Session,
   SessionOptions,
   SessionProblem,
+  ServerProblem,
   WriteProblem
 } from '../bindings/session/types.ts'
 

@@ -3,6 +3,7 @@ import {
   healthPath,
   knownData,
   knownDataHeader,
+  knownSinceHeader,
   meshPath,
   peerListPath
 } from '../session/mesh-paths.ts'
@@ -14,6 +15,7 @@ export interface RouteParts {
   readonly settings: Settings
   readonly peerId: string
   readonly authority: string
+  readonly keyMadeAtMs?: number | undefined
   readonly takesAllDevices: boolean
   readonly rules: () => Rules
   readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
@@ -80,16 +82,19 @@ export class Routes {
   async #withCluster({ method }: Request, response: Response): Promise<Response> {
     if (method !== 'GET' || response.status !== 200) return response
     const account = (await response.json()) as object
-    return Response.json({ ...account, cluster: this.#parts.settings.cluster }, response)
+    const { settings, keyMadeAtMs } = this.#parts
+    return Response.json({ ...account, cluster: settings.cluster, keyMadeAtMs }, response)
   }
 
   #knowsOtherData({ headers }: Request): boolean {
-    const { authority, takesAllDevices, settings } = this.#parts
+    const { authority, keyMadeAtMs = 0, takesAllDevices, settings } = this.#parts
     const { cluster, folder, logger } = settings
     const known = headers.get(knownDataHeader) ?? ''
     // The data of another cluster is that of another app, which once ran at the same address.
     const isOfThisApp = known.startsWith(knownData(cluster, ''))
     if (takesAllDevices || !isOfThisApp || known === knownData(cluster, authority)) return false
+    // A key without a time was made by an earlier release, and so before any that has one.
+    if (Number(headers.get(knownSinceHeader)) > keyMadeAtMs) return false
     logger.warn(
       `A browser says that it has data of this app from before the key in ${folder} was made. It ` +
         'is kept away, with its unsent work. If the volume is lost, restore a backup. To give the ' +

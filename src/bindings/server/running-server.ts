@@ -17,6 +17,7 @@ export interface Store {
   readonly peer: Peer
   readonly key: string
   readonly authority: string
+  readonly keyMadeAtMs?: number | undefined
   /** False while the folder may have taken the place of a lost volume. */
   readonly takesAllDevices: boolean
   readonly uploads: string
@@ -40,7 +41,7 @@ export class RunningServer {
   #isStopped = false
 
   constructor(host: RulesHost, store: Store, settings: Settings, options: AnyServerOptions) {
-    const { peer, authority, takesAllDevices } = store
+    const { peer, authority, keyMadeAtMs, takesAllDevices } = store
     this.#host = host
     this.#store = store
     this.#rules = startRules(host, store, options)
@@ -49,6 +50,7 @@ export class RunningServer {
       settings,
       peerId: peer.peerId,
       authority,
+      keyMadeAtMs,
       takesAllDevices,
       rules,
       state: () => this.#state()

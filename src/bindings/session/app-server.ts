@@ -1,7 +1,8 @@
 /** The page's requests to `sessionHandler`. */
 import { StoreError } from '../../core/errors.ts'
+import { cell, type Cell } from '../../support/live.ts'
 import { shortText } from '../files/answers.ts'
-import { knownData, knownDataHeader, sessionPath } from './mesh-paths.ts'
+import { knownData, knownDataHeader, knownSinceHeader, sessionPath } from './mesh-paths.ts'
 import { fetchUnlessLedAway, isTurnedAway, type Answer } from './turned-away.ts'
 import type { PageOptions } from './types.ts'
 import { userHeader } from './user-header.ts'
@@ -13,12 +14,16 @@ export interface Account {
   readonly authority: string
   /** Only `startServer` tells it. */
   readonly cluster?: string | undefined
+  /** When `startServer` has made the key, if it knows that. */
+  readonly keyMadeAtMs?: number | undefined
 }
 
 /** A ticket with a thousand long grants has some hundred kilobytes. */
 const answerBytesMax = 2 ** 21
 
 export class AppServer {
+  /** Has an error while the server keeps this browser away. */
+  readonly lostData: Cell<StoreError | undefined> = cell<StoreError | undefined>(undefined)
   readonly #options: PageOptions
   readonly #known: () => Partial<Account>
 
@@ -32,7 +37,7 @@ export class AppServer {
   async account(timeoutMs: number): Promise<Account | undefined> {
     const names = ['user', 'authority'] as const
     const fields = await this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
-    return fields && { user: fields.user, authority: fields.authority, ...clusterIn(fields) }
+    return fields && { user: fields.user, authority: fields.authority, ...serverIn(fields) }
   }
 
   /** `undefined` if that user is not logged in. */
@@ -42,9 +47,10 @@ export class AppServer {
 
   async headers(user: string | undefined): Promise<Record<string, string>> {
     const own = user === undefined ? {} : { [userHeader]: encodeURIComponent(user) }
-    const { cluster, authority } = this.#known()
+    const { cluster, authority, keyMadeAtMs } = this.#known()
     const known = cluster && authority ? { [knownDataHeader]: knownData(cluster, authority) } : {}
-    return { ...(await this.#options.headers?.()), ...own, ...known }
+    const since = keyMadeAtMs === undefined ? {} : { [knownSinceHeader]: String(keyMadeAtMs) }
+    return { ...(await this.#options.headers?.()), ...own, ...known, ...since }
   }
 
   async #ask<Name extends string>(
@@ -60,6 +66,7 @@ export class AppServer {
         cause
       })
     })
+    if (answer !== undefined) this.#noteLostData(answer)
     if (answer === undefined || answer.response.status === 401) return undefined
     const [{ status }, { fields }] = [answer.response, answer]
     // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
@@ -71,6 +78,13 @@ export class AppServer {
     throw new StoreError('ERR_NETWORK', `${url} answered ${status}. ${why}`, {
       details: { status }
     })
+  }
+
+  #noteLostData({ response: { status }, fields }: Answer): void {
+    const { code, message } = Object(fields['error']) as Record<string, unknown>
+    if (status === 200 || status === 401) this.lostData.set(undefined)
+    else if (code === 'ERR_STORE_CLUSTER' && this.lostData.snapshot() === undefined)
+      this.lostData.set(new StoreError(code, String(message)))
   }
 
   async #fetch(
@@ -95,8 +109,14 @@ export class AppServer {
   }
 }
 
-export const clusterIn = ({ cluster }: Record<string, unknown>): Pick<Account, 'cluster'> =>
-  typeof cluster === 'string' ? { cluster } : {}
+/** What only `startServer` tells. */
+export const serverIn = ({
+  cluster,
+  keyMadeAtMs
+}: Record<string, unknown>): Pick<Account, 'cluster' | 'keyMadeAtMs'> => ({
+  ...(typeof cluster === 'string' && { cluster }),
+  ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs })
+})
 
 export function fieldsOf(text: string): Record<string, unknown> {
   try {

@@ -139,7 +139,9 @@ export function sessionHandlerOn<Extra>(
   return Object.assign(answering(answer, settings, { 'cache-control': 'no-store' }), {
     login: async (request: Request, extra: Extra): Promise<HttpLogin | undefined> => {
       const who = await login(request, extra)
-      const isGone = typeof who?.user === 'string' && isSigningOut(request, peer.cluster, who.user)
+      const isGone =
+        typeof who?.user === 'string' &&
+        isSigningOut(request, { cluster: peer.cluster, authority }, who.user)
       return isGone ? undefined : who
     },
     keepOut: (given: typeof isErased): void => void (isErased = given),

@@ -1,39 +1,45 @@
 /**
  * What the browser remembers of the login, for all tabs. It lets the app open offline, and keeps it
  * shut once the login is known to have ended.
+ *
+ * The first app of an origin has the plain key, and names its URLs in the value. Each neighbour has
+ * a key with its own URL. A value of an earlier release names none, so any app may take it over.
  */
 import { live, type Live } from '../../support/live.ts'
-import { clusterIn, fieldsOf, type Account } from './app-server.ts'
+import { serverIn, fieldsOf, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
+import { readItem, writeItem } from './local-items.ts'
+import { appUrlOf, forgetLoneApp } from './neighbours.ts'
 import { noteSigningOut } from './signing-out-cookie.ts'
+import type { PageOptions } from './types.ts'
 
 export type Remembered =
   | ({ readonly login: 'active' } & Account)
   | { readonly login: 'signing out'; readonly user: string }
   | { readonly login: 'ended' | 'signed out' }
 
-/**
- * What the browser's storage has refused, by key, as it does when it is full or blocked. The page's
- * next session must know of a sign-out too.
- */
-const unstored = new Map<string, string | undefined>()
+const urlsMax = 64
 
 export class LoginMemory {
   /** Tells of changes by this object, and by other tabs. */
   readonly changes: Live<unknown>
+  readonly url: string
+  /** Empty for a page that leaves the name to its server. */
   readonly #cluster: string
-  readonly #key: string
+  readonly #plainKey: string
+  readonly #ownKey: string
   #tell: ((change: unknown) => void) | undefined
 
-  /** `cluster` is empty for a page that leaves the name to its server. */
-  constructor(cluster: string) {
+  constructor({ cluster = '', url }: Pick<PageOptions, 'cluster' | 'url'>) {
+    this.url = appUrlOf(url)
     this.#cluster = cluster
-    this.#key = `dynamesh-session:${cluster}`
+    this.#plainKey = `dynamesh-session:${cluster}`
+    this.#ownKey = `${this.#plainKey}@${this.url}`
     this.changes = live<unknown>(undefined, (set, signal) => {
       this.#tell = set
       // The key is `null` when the whole storage was cleared.
       const onStorage = (event: StorageEvent): void =>
-        (event.key ?? this.#key) === this.#key ? set(event) : undefined
+        event.key === null || event.key === this.#key() ? set(event) : undefined
       addEventListener('storage', onStorage, { signal })
     })
   }
@@ -44,7 +50,7 @@ export class LoginMemory {
     if (typeof user !== 'string') return { login: login === 'ended' ? login : 'signed out' }
     if (login === 'signing out') return { login, user }
     return login === 'active' && typeof authority === 'string'
-      ? { login, user, authority, ...clusterIn(fields) }
+      ? { login, user, authority, ...serverIn(fields) }
       : { login: 'signed out' }
   }
 
@@ -52,7 +58,7 @@ export class LoginMemory {
   known(): Partial<Account> {
     const fields = this.#fields()
     const { authority } = fields
-    return { ...clusterIn(fields), ...(typeof authority === 'string' && { authority }) }
+    return { ...serverIn(fields), ...(typeof authority === 'string' && { authority }) }
   }
 
   isActive(user: string): boolean {
@@ -62,45 +68,41 @@ export class LoginMemory {
 
   write(remembered: Remembered): void {
     const { login } = remembered
-    const known = this.known()
+    const [{ url }, known] = [this, this.known()]
     const { cluster } = login === 'active' ? remembered : known
+    const key = this.#key(login === 'active' ? remembered : undefined)
+    const others = urlsIn(fieldsOf(readItem(key) ?? '')).filter(other => other !== url)
     const text = JSON.stringify({
       ...(login === 'ended' && cluster ? known : { cluster }),
-      ...remembered
+      ...remembered,
+      urls: [...others.slice(1 - urlsMax), url].sort()
     })
-    unstored.set(
-      this.#key,
-      this.#store(login === 'signed out' ? undefined : text) ? undefined : text
-    )
-    noteSigningOut(
-      this.#cluster || (cluster ?? ''),
-      login === 'signing out' ? remembered.user : undefined
-    )
+    // Without its own key, a neighbour would go back to the plain one.
+    const empty = key === this.#ownKey ? '{}' : undefined
+    writeItem(key, login === 'signed out' ? empty : text)
+    const name = this.#cluster || (cluster ?? '')
+    noteSigningOut(url, name, login === 'signing out' ? remembered.user : undefined)
+    if (login === 'signed out') forgetLoneApp(url, name)
     if (login !== 'active') dropPrivatePagesKeptForBack()
     this.#tell?.(remembered)
   }
 
+  /** `told` is what the server has just said. */
+  #key(told?: Account): string {
+    if (readItem(this.#ownKey) !== undefined) return this.#ownKey
+    const plain = fieldsOf(readItem(this.#plainKey) ?? '')
+    const [urls, { cluster = told?.cluster, authority }] = [urlsIn(plain), plain]
+    const isOfCluster = cluster === (told?.cluster ?? cluster)
+    // One app may answer at several URLs, or move to another. Its key tells that.
+    const isSameApp = told !== undefined && isOfCluster && authority === told.authority
+    const isOwn = urls.length === 0 ? isOfCluster : urls.includes(this.url) || isSameApp
+    return isOwn ? this.#plainKey : this.#ownKey
+  }
+
   #fields(): Record<string, unknown> {
-    return fieldsOf(unstored.get(this.#key) ?? this.#text() ?? '')
-  }
-
-  #store(text: string | undefined): boolean {
-    try {
-      if (text === undefined) localStorage.removeItem(this.#key)
-      else localStorage.setItem(this.#key, text)
-      return true
-    } catch {
-      // A full storage must not go on naming the last user.
-      if (this.#text() !== null) localStorage.removeItem(this.#key)
-      return false
-    }
-  }
-
-  #text(): string | null {
-    try {
-      return localStorage.getItem(this.#key)
-    } catch {
-      return null
-    }
+    return fieldsOf(readItem(this.#key()) ?? '')
   }
 }
+
+const urlsIn = ({ urls }: Record<string, unknown>): readonly string[] =>
+  Array.isArray(urls) ? (urls as string[]) : []

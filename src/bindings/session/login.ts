@@ -18,7 +18,7 @@ export class Login {
   #checking: Promise<StoreError | void> | undefined
 
   constructor(options: PageOptions) {
-    this.memory = new LoginMemory(options.cluster ?? '')
+    this.memory = new LoginMemory(options)
     this.server = new AppServer(options, () => this.memory.known())
     this.#cluster = options.cluster
     this.#logOut = options.logOut

@@ -11,5 +11,11 @@ export const healthPath = '/mesh/health'
  */
 export const knownDataHeader = 'dynamesh-known-data'
 
+/**
+ * When the key of that authority was made. A browser that has met only the empty folder knows a
+ * newer key than that of the volume, and is let in when the volume is back.
+ */
+export const knownSinceHeader = 'dynamesh-known-since'
+
 export const knownData = (cluster: string, authority: string): string =>
   `${encodeURIComponent(cluster)} ${authority}`

@@ -5,7 +5,7 @@ import { pause, realSurroundings } from '../../support/surroundings.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import { LoginMemory } from './login-memory.ts'
 import { pauseAfter } from './session.ts'
-import type { LoginState, Session } from './types.ts'
+import type { LoginState, PageOptions, Session } from './types.ts'
 
 /** What `useSession` returns. */
 export interface SessionView<Definitions extends ActionDefinitions = ActionDefinitions> {
@@ -35,9 +35,9 @@ export class PageSession {
   #retry: AbortController | undefined
   #failures = 0
 
-  constructor(cluster: string, open: () => Promise<Session | undefined>) {
+  constructor(options: PageOptions, open: () => Promise<Session | undefined>) {
     this.#open = open
-    this.#memory = new LoginMemory(cluster)
+    this.#memory = new LoginMemory(options)
     this.view = this.#view = cell<SessionView>({
       session: undefined,
       login: undefined,

@@ -17,6 +17,8 @@ import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
 import { problemsOfDevice, stateOfDevice } from './all-work.ts'
 import { Login } from './login.ts'
 import { filesPath, meshPath } from './mesh-paths.ts'
+import { storageOf } from './neighbours.ts'
+import { withServerProblem } from './server-problem.ts'
 import type { LoginState, Session, PageOptions, SessionProblem } from './types.ts'
 
 /** What a session needs of its platform. */
@@ -45,7 +47,8 @@ export async function openSessionOn(
   const { user, authority } = account
   if (cluster === undefined)
     throw new StoreError('ERR_OPTIONS', 'With your own sessionHandler, give the option cluster.')
-  const storage = options.storage?.(user) ?? `${cluster}-${user}`
+  const usualStorage = await storageOf(login.memory.url, cluster, account)
+  const storage = options.storage?.(user) ?? usualStorage
   const peer = await createPeer({
     ...options.peer,
     cluster,
@@ -106,7 +109,11 @@ class UserSession implements Session {
     this.files = files
     this.#login = login
     this.#state = stateOfDevice(peer)
-    this.#problems = problemsOfDevice(peer) as Live<readonly SessionProblem[]>
+    this.#problems = withServerProblem(
+      problemsOfDevice(peer) as Live<readonly SessionProblem[]>,
+      login.server.lostData,
+      peer
+    )
     this.#loginState = following([login.memory.changes, peer.stopped()], () => this.#readLogin())
     const { signal } = this.#closed
     // This listener is the first, so no screen says 'signed out' before the login has ended.

@@ -28,7 +28,7 @@ export interface PageOptions {
   readonly logOut?: (() => unknown) | undefined
   /** Gives headers for each request to both handlers, such as a token. @default only cookies */
   readonly headers?: FilesOptions['headers']
-  /** Names the databases of a user. @default the cluster, a hyphen and the user */
+  /** Names the databases of a user. @default the cluster, a hyphen and the user. A second app of this origin with that cluster's name adds `@` and its `url`. */
   readonly storage?: ((user: string) => string) | undefined
   /** Further options of `createPeer`. @default none */
   readonly peer?:
@@ -59,12 +59,21 @@ export interface WriteProblem extends Problem {
   readonly write: RefusedWrite
 }
 
+/**
+ * The server has lost the data that this device knows, and keeps the device away until it is
+ * restored. `discard` only hides the notice.
+ */
+export interface ServerProblem extends Problem {
+  readonly kind: 'server'
+}
+
 /** A test of `kind` tells the compiler which work the problem has. */
 export type SessionProblem<Definitions extends ActionDefinitions = ActionDefinitions> =
   | WriteProblem
   | ActionProblem<Definitions>
   | FileProblem
   | DocumentProblem
+  | ServerProblem
 
 /** One user's data and work in this browser. */
 export interface Session<Definitions extends ActionDefinitions = ActionDefinitions> {

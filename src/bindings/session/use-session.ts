@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'react'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import { useLive } from '../react/use-live.ts'
+import { appUrlOf } from './neighbours.ts'
 import { PageSession, type SessionView } from './page-session.ts'
 import { mustBeValid } from './session.ts'
 import type { Session, PageOptions, SessionProblem } from './types.ts'
@@ -10,12 +11,13 @@ type Open = (options: PageOptions) => Promise<Session | undefined>
 
 interface Shared {
   readonly page: PageSession
+  readonly first: PageOptions
   /** Those of the latest render that had them, since they may have a newer token. */
   headers?: PageOptions['headers']
   logOut?: PageOptions['logOut']
 }
 
-const sessions = new Map<string, Shared>()
+const sessions: Shared[] = []
 const opening: SessionView = {
   session: undefined,
   login: undefined,
@@ -26,15 +28,23 @@ const none: readonly never[] = []
 
 /** The work of `useSession`, which `entry/session-react.ts` describes. */
 export function useSessionFrom(open: Open, options: PageOptions): SessionView {
-  const { cluster = '' } = options
   const [, setOpened] = useState<Shared>()
   useEffect(() => {
-    const shared = sessions.get(cluster) ?? sharedSession(open, options)
+    const shared = sessionOf(options) ?? sharedSession(open, options)
     shared.headers = options.headers ?? shared.headers
     shared.logOut = options.logOut ?? shared.logOut
     setOpened(shared)
   })
-  return useLive(sessions.get(cluster)?.page.view, opening)
+  return useLive(sessionOf(options)?.page.view, opening)
+}
+
+/** A call without `url` gets the first session of its cluster. */
+function sessionOf({ cluster = '', url }: PageOptions): Shared | undefined {
+  return sessions.find(
+    ({ first }) =>
+      (first.cluster ?? '') === cluster &&
+      (url === undefined || url === first.url || appUrlOf(url) === appUrlOf(first.url))
+  )
 }
 
 function sharedSession(open: Open, first: PageOptions): Shared {
@@ -44,9 +54,9 @@ function sharedSession(open: Open, first: PageOptions): Shared {
     headers: async () => (await shared.headers?.()) ?? {},
     logOut: shared.logOut && (() => shared.logOut?.())
   })
-  const page = new PageSession(first.cluster ?? '', () => open(withLatestFunctions()))
-  const shared: Shared = { page }
-  sessions.set(first.cluster ?? '', shared)
+  const page = new PageSession(first, () => open(withLatestFunctions()))
+  const shared: Shared = { page, first }
+  sessions.push(shared)
   return shared
 }
 

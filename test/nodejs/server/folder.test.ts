@@ -182,7 +182,9 @@ async function afterLoss() {
 test('after a lost volume, a device keeps its data and its work until the volume is back', async () => {
   const { first, empty, server, session } = await afterLoss()
   expect(session.login().snapshot()).toBe('active')
-  expect(session.problems().snapshot()).toEqual([])
+  expect(session.problems().snapshot()).toMatchObject([
+    { kind: 'server', error: { code: 'ERR_STORE_CLUSTER' } }
+  ])
   const shown = countsOf(session.peer).liveEntry('a')
   onTestFinished(shown.subscribe(() => {}))
   await until(() => shown.snapshot().isKnown)
@@ -195,7 +197,37 @@ test('after a lost volume, a device keeps its data and its work until the volume
   await delivered(session)
   expect([await countOf(mesh.peer, 'a'), await countOf(mesh.peer, 'b')]).toEqual([1, 5])
   expect((await mesh.files.list('photos')).files).toHaveLength(1)
+  await session.peer.renewTicket()
+  expect(session.problems().snapshot()).toEqual([])
 })
+
+test.each([false, true])(
+  'a browser that has met only the empty folder gets in once the volume is back (of 0.5.0: %s)',
+  async isOld => {
+    const [first, { server, url }] = [await backEnd(), await listening()]
+    await addOne(first.mesh.peer)
+    await first.mesh.stop()
+    const label = join(first.data, 'app.json')
+    if (isOld)
+      await writeFile(label, (await readFile(label, 'utf8')).replace(/,"keyMadeAtMs":\d+/, ''))
+    const [empty, open] = [await backEnd(), await browserAt(url)]
+    empty.mesh.attach(server)
+    const before = await open()
+    await countOf(before.peer)
+    await Promise.all([empty.mesh.stop(), before.close()])
+
+    const { mesh, warnings } = await backEnd({ data: first.data })
+    mesh.attach(server)
+    const session = await open()
+    await countsOf(session.peer).put('b', 5)
+    await delivered(session)
+    expect([await countOf(session.peer), await countOf(mesh.peer, 'b'), warnings]).toEqual([
+      1,
+      5,
+      []
+    ])
+  }
+)
 
 test('once the earlier data is given up, devices bring their unsent work', async () => {
   const { empty, server, session, open } = await afterLoss()

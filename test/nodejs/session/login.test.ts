@@ -221,7 +221,7 @@ test('a page that has opened as the last user goes over to the user who is logge
     state.network = direct
     return answer()
   }
-  const { view } = new PageSession(cluster, open)
+  const { view } = new PageSession({ cluster, url: 'http://app.test' }, open)
   const shown = await when(view, ({ login }) => login !== undefined)
   expect([shown.login, shown.session?.user]).toEqual(['active', 'ben'])
 })
@@ -234,7 +234,7 @@ test('with a full localStorage, a page stays shut until logOut has succeeded', a
     if (isFailing) throw new Error('/logout answered 502.')
     logOut()
   }
-  const { view } = new PageSession(cluster, () => open(failing))
+  const { view } = new PageSession({ cluster, url: 'http://app.test' }, () => open(failing))
   const { session, refresh } = await when(view, ({ login }) => login === 'active')
   await session?.signOut()
   await refresh()

@@ -137,7 +137,8 @@ async function comeToRest(
 
 /** True for work that is listed as forbidden, although its user has the right to do it. */
 function lacksGrant({ page, account }: Screen, problem: SessionProblem): boolean {
-  if (problem.kind === 'action' || problem.error.code !== 'ERR_FORBIDDEN') return false
+  if (problem.kind === 'action' || problem.kind === 'server') return false
+  if (problem.error.code !== 'ERR_FORBIDDEN') return false
   const spots =
     problem.kind === 'file'
       ? [spotOfFile(problem.file.path)]

@@ -24,7 +24,7 @@ export interface FolderSettings {
   readonly startAnew: boolean
 }
 
-export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices'> {
+export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices' | 'keyMadeAtMs'> {
   readonly key: string
   readonly isKeyNew: boolean
   /** False for an app server that joins other servers, and has never had a store. */
@@ -51,10 +51,20 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   // Servers that this one joins know the key, so it has not been made for an empty folder.
   const isMeant = startAnew || joins || (label !== undefined && label.authority !== authority)
   const takesAllDevices = isMeant || label?.takesAllDevices === true
-  const text = JSON.stringify({ format: 1, cluster, authority, takesAllDevices } satisfies AppLabel)
+  // A first start may have ended between its key and its label.
+  const isFirst = label === undefined && settings.key === undefined && !hadKey
+  const keyMadeAtMs = isFirst ? Date.now() : label?.keyMadeAtMs
+  const text = JSON.stringify({
+    format: 1,
+    cluster,
+    authority,
+    takesAllDevices,
+    keyMadeAtMs
+  } satisfies AppLabel)
   return {
     ...held,
     takesAllDevices,
+    keyMadeAtMs,
     stores: hasData || !joins,
     restored: isRestored ? join(folder, appNames.restored) : undefined,
     // A full disk must not keep an app from starting, so nothing is written without need.

@@ -27,6 +27,8 @@ export interface AppLabel {
    * Until then, it may have taken the place of a lost volume.
    */
   readonly takesAllDevices: boolean
+  /** Is there if a start has made the key in this folder, from 0.6.0 on. */
+  readonly keyMadeAtMs?: number | undefined
 }
 
 /** `undefined` for a folder in which no app has run. */
@@ -38,14 +40,20 @@ export async function readLabel(folder: string): Promise<AppLabel | undefined> {
 
 /** Throws `ERR_STORE_VERSION` or `ERR_CONFIG`. */
 export function labelIn(text: string, file: string): AppLabel {
-  const { format, cluster, authority, takesAllDevices } = fieldsOf(text)
+  const { format, cluster, authority, takesAllDevices, keyMadeAtMs } = fieldsOf(text)
   if (typeof format === 'number' && format > 1)
     throw new StoreError(
       'ERR_STORE_VERSION',
       `${file} is of a newer dynamesh. Install that version; nothing was changed.`
     )
   if (format === 1 && typeof cluster === 'string' && typeof authority === 'string')
-    return { format, cluster, authority, takesAllDevices: takesAllDevices === true }
+    return {
+      format,
+      cluster,
+      authority,
+      takesAllDevices: takesAllDevices === true,
+      ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs })
+    }
   throw new StoreError(
     'ERR_CONFIG',
     `${file} is damaged, or is no file of dynamesh. Move it away, and the next start writes it again.`

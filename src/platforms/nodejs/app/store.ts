@@ -31,7 +31,10 @@ export interface StoreSettings extends FolderSettings {
   readonly peer: Partial<PeerOptions>
 }
 
-export interface AppStore extends Pick<AppFolder, 'key' | 'authority' | 'takesAllDevices'> {
+export interface AppStore extends Pick<
+  AppFolder,
+  'key' | 'authority' | 'keyMadeAtMs' | 'takesAllDevices'
+> {
   readonly peer: Peer
   readonly uploads: string
   isHealthy(): boolean
@@ -83,6 +86,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       peer,
       key,
       authority,
+      keyMadeAtMs: opened.keyMadeAtMs,
       takesAllDevices: opened.takesAllDevices,
       uploads: join(folder, appNames.uploads),
       isHealthy: () => monitor.health().healthy,

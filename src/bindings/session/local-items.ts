@@ -1,0 +1,27 @@
+/** `localStorage`, which may be full or blocked. */
+
+/** What the browser has refused, by key. The page's next session must know of a sign-out too. */
+const unstored = new Map<string, string>()
+
+export const readItem = (key: string): string | undefined => unstored.get(key) ?? storedItem(key)
+
+/** `undefined` removes the item. */
+export function writeItem(key: string, text: string | undefined): void {
+  unstored.delete(key)
+  try {
+    if (text === undefined) localStorage.removeItem(key)
+    else localStorage.setItem(key, text)
+  } catch {
+    if (text !== undefined) unstored.set(key, text)
+    // A full storage must not go on naming the last user.
+    if (storedItem(key) !== undefined) localStorage.removeItem(key)
+  }
+}
+
+function storedItem(key: string): string | undefined {
+  try {
+    return localStorage.getItem(key) ?? undefined
+  } catch {
+    return undefined
+  }
+}

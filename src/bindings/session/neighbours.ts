@@ -1,0 +1,67 @@
+/**
+ * One origin may have several apps, such as `/shop/` and `/club/`. A page knows its own by the URL
+ * of its sessions.
+ *
+ * Both may call their cluster `app`. The one that this browser has met first keeps the plain names
+ * for its databases, and a later one gets a suffix. An app that moves to another URL still has its
+ * key, and one that replaces its key still has its URL, so each of them keeps its data.
+ */
+import { fieldsOf, type Account } from './app-server.ts'
+import { readItem, writeItem } from './local-items.ts'
+import { sessionPath } from './mesh-paths.ts'
+
+export interface App {
+  readonly url: string
+  readonly authority: string
+  readonly suffix: string
+}
+
+const appsMax = 64
+
+const keyOf = (cluster: string): string => `dynamesh-apps:${cluster}`
+
+/** One spelling for `mesh/session/`, `/shop/mesh/session` and the whole URL. */
+export function appUrlOf(url: string = sessionPath): string {
+  const base = globalThis.document?.baseURI ?? globalThis.location?.href
+  const whole = URL.canParse(url, base) ? new URL(url, base) : undefined
+  const isOwn = whole !== undefined && whole.origin === globalThis.location?.origin
+  return (isOwn ? whole.pathname : (whole?.href ?? url)).replace(/\/$/, '')
+}
+
+export function appsOf(cluster: string): readonly App[] {
+  const { apps } = fieldsOf(readItem(keyOf(cluster)) ?? '')
+  return Array.isArray(apps) ? (apps as App[]) : []
+}
+
+/** The name of a user's databases. */
+export async function storageOf(
+  url: string,
+  cluster: string,
+  { user, authority }: Account
+): Promise<string> {
+  const [plain, ownSuffix] = [`${cluster}-${user}`, `@${url}`]
+  // `localStorage.clear()` leaves the databases.
+  const hasOwn = !appsOf(cluster).some(app => app.url === url) && (await exists(plain + ownSuffix))
+  const apps = appsOf(cluster)
+  const known = apps.find(app => app.url === url) ?? apps.find(app => app.authority === authority)
+  const suffix = known?.suffix ?? (hasOwn || apps.some(app => app.suffix === '') ? ownSuffix : '')
+  const all = [...apps.filter(app => app !== known), { url, authority, suffix }]
+  if (known?.url !== url || known.authority !== authority)
+    writeItem(keyOf(cluster), JSON.stringify({ apps: all.slice(-appsMax) }))
+  return plain + suffix
+}
+
+/** An app without neighbours leaves nothing behind after a sign-out. */
+export function forgetLoneApp(url: string, cluster: string): void {
+  if (appsOf(cluster).every(app => app.url === url && app.suffix === ''))
+    writeItem(keyOf(cluster), undefined)
+}
+
+async function exists(storage: string): Promise<boolean> {
+  try {
+    return (await indexedDB.databases()).some(({ name }) => name === `dynamesh:${storage}`)
+  } catch {
+    // The peer says what is wrong with IndexedDB.
+    return false
+  }
+}
