@@ -98,6 +98,8 @@ export const requestBytesInFlightMax: number = 64 * 1024 * 1024
  * with `ERR_MAX_KEYS`.
  */
 export const keysMaxDefault = 10_000_000
+/** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */
+export const spareKeysMax = 4096
 /**
  * Bytes of storage used by default in a browser (`storageBytesMax`); past it writes are refused
  * with `ERR_QUOTA`.
@@ -784,7 +786,7 @@ export const diskReserveBytesDefault: number = 32 * 1024 * 1024
 /**
  * Bytes by which deletes and a peer's own notes may exceed `storageBytesMax`, or an eighth of it if
  * that is more. The tombstone of a small value is larger than that value. The steps and answers of
- * running actions may use half of it.
+ * running actions may use half of it, and the last eighth stays for taking rights away.
  */
 export const limitReserveBytesMin: number = 1024 * 1024
 /**

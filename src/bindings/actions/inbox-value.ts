@@ -12,6 +12,7 @@ import { formatDot } from '../../core/versions/dot.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
+import { removalMark } from '../../support/removal-keys.ts'
 import { actionOf, anyJson, elementsIn, inOrder, lifted, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
@@ -31,11 +32,17 @@ export interface InboxValue {
 
 const pageMark = { page: 1 }
 
-export const pageCodec: Codec<List> = {
-  encode: list =>
-    anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : each)), pageMark]),
+const codecEndingIn = (mark: object): Codec<List> => ({
+  encode: list => anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : each)), mark]),
   decode: bytes => decoded(bytes).list
-}
+})
+
+export const pageCodec: Codec<List> = codecEndingIn(pageMark)
+/**
+ * For a write that only takes actions out. Its record can still grow, and if a full server refused
+ * it, the admin's next removal would wait behind it.
+ */
+export const tidyingCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
 
 /** What a back end writes in place of these answered actions. */
 export function stubsOf(list: List): Uint8Array {

@@ -4,14 +4,14 @@
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../core/limits.ts'
-import type { CodecCollection, LiveEntry } from '../../store/api/collections.ts'
+import type { Codec, CodecCollection, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { actionsName, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { until, type Live } from '../../support/live.ts'
 import { EarlierWork } from './earlier-work.ts'
-import { mergedInbox, pageCodec } from './inbox-value.ts'
+import { mergedInbox, pageCodec, tidyingCodec } from './inbox-value.ts'
 import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
@@ -28,6 +28,7 @@ export class Inbox {
   readonly live: Live<LiveEntry<List>>
   readonly earlierWork: EarlierWork
   readonly #entries: CodecCollection<List>
+  readonly #tidying: CodecCollection<List>
   readonly #sender: string
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
@@ -37,9 +38,10 @@ export class Inbox {
 
   constructor(peer: Peer, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
-    this.#entries = peer
-      .collection<List>(actionsName, { codec: pageCodec, merge: mergedInbox })
-      .in(group)
+    const open = (codec: Codec<List>): CodecCollection<List> =>
+      peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
+    this.#entries = open(pageCodec)
+    this.#tidying = open(tidyingCodec)
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)
@@ -68,9 +70,9 @@ export class Inbox {
   }
 
   async remove(ids: ReadonlySet<string>): Promise<void> {
-    await this.#change([], list =>
+    const without = (list: List): List =>
       list.some(({ id }) => ids.has(id)) ? list.filter(({ id }) => !ids.has(id)) : list
-    )
+    await this.#change([], without, this.#tidying)
   }
 
   /**
@@ -116,7 +118,7 @@ export class Inbox {
    * `change` returns its list if there is nothing to write. The actions that the server has lose
    * their `waitsFor`, or this write would wait for the files that were added since.
    */
-  async #change(added: List, change: (list: List) => List): Promise<void> {
+  async #change(added: List, change: (list: List) => List, entries = this.#entries): Promise<void> {
     const sent = new Set(this.isSent ? this.#shown.filter(waitsForParts).map(({ id }) => id) : [])
     const unsent = [...this.#shown.filter(({ id }) => !sent.has(id)), ...added]
     const write = (list: List = []): List | undefined => {
@@ -124,7 +126,7 @@ export class Inbox {
       if (changed === list) return undefined
       return changed.map(action => (sent.has(action.id) ? withoutWait(action) : action))
     }
-    await this.#entries.update(this.#sender, write, optionsFor(unsent))
+    await entries.update(this.#sender, write, optionsFor(unsent))
   }
 }
 

@@ -5,6 +5,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { isRemoval, removalMark } from '../../support/removal-keys.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { pause, type Surroundings } from '../../support/surroundings.ts'
 import { following } from '../parts/work.ts'
@@ -23,7 +24,7 @@ import {
 } from './stored.ts'
 import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
 
-/** The pause after an attempt to lift marks has failed. */
+/** The pause after an attempt to lift marks, or to remove actions, has failed. */
 const liftAgainMs = 1000
 /** Accepted actions of this size together may stay in the inbox until the last answer. */
 const lingeringBytesMax = 1024
@@ -96,10 +97,11 @@ export class PageActions implements Actions {
     if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
       throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
     this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
-    const id =
+    const drawn =
       replaces === undefined
         ? newId(this.#lastMs, this.#surroundings.randomBytes(8))
         : retryIdOf(replaces)
+    const id = isRemoval(name, input) ? drawn.replace(/-.{6}/, removalMark) : drawn
     if (this.#sending.has(id)) return id
     const bytes = anyJson.encode([{ id, order: this.#lastMs, name, input }])
     if (bytes.length > actionsBytesMax)
@@ -276,8 +278,13 @@ export class PageActions implements Actions {
         this.#isRemoving = false
         if (this.#inbox.live.snapshot().value !== stored) this.#update()
       },
-      // They do no harm in the inbox, and the next answer brings another attempt.
-      () => (this.#isRemoving = false)
+      // They do no harm in the inbox, and the next answer brings another attempt. So does the write
+      // that is taken back, which a full server would refuse again at once.
+      async (error: unknown) => {
+        if (isStoreError(error) && error.code === 'ERR_QUOTA')
+          await pause(this.#surroundings, liftAgainMs, this.#signal)
+        this.#isRemoving = false
+      }
     )
   }
 }

@@ -22,6 +22,7 @@ import {
 } from '../../core/identifiers.ts'
 import {
   keysMaxDefault,
+  spareKeysMax,
   recordBytesMax,
   rememberedRequestsMax,
   siblingsMax,
@@ -84,11 +85,17 @@ export interface ReplicaOperationsParts {
   readonly random: Prng
 }
 
+interface KeyLimits {
+  readonly keysMax?: number
+  readonly isSpareKey?: (key: Uint8Array) => boolean
+}
+
 export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   /** The replica id that new dots are minted under. */
   mintingId: ReplicaId
   readonly #random = this.parts.random.fork('ids')
   readonly #keysMax: number
+  readonly #isSpareKey: (key: Uint8Array) => boolean
   /** New keys whose rows are not durable yet. They count toward the limit. */
   #births = 0
   /**
@@ -100,11 +107,12 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   constructor(
     parts: ReplicaOperationsParts,
     replicaId: ReplicaId,
-    keysMax: number = keysMaxDefault
+    { keysMax = keysMaxDefault, isSpareKey = () => false }: KeyLimits
   ) {
     super(parts)
     this.mintingId = this.#ownId(replicaId)
     this.#keysMax = keysMax
+    this.#isSpareKey = isSpareKey
   }
 
   /**
@@ -213,7 +221,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
         name: '',
         used: index.keys + this.#births,
         more: 1,
-        max: this.#keysMax
+        max: this.#keysMax + (this.#isSpareKey(key) ? spareKeysMax : 0)
       })
     )
       return 'max-keys'

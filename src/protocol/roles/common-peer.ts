@@ -82,6 +82,8 @@ export interface RingPeerOptions
   /** The peers to join by: their ids, or their addresses where those have none. */
   readonly entryPeers?: readonly string[]
   readonly keysMax?: number
+  /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
+  readonly isSpareKey?: (key: Uint8Array) => boolean
   /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
   readonly partBytesMax?: number
   /** Age at which a tombstone that all owners hold is reaped. */

@@ -104,7 +104,7 @@ export class MemberPeer extends CommonPeer {
     this.reaped = new ReapedKeys(this)
     this.graves = new Graves(this, options.gravesBytesMax)
     this.graveExchange = new GraveExchange(this)
-    this.operations = new ReplicaOperations(this, options.mintingId ?? own.replica, options.keysMax)
+    this.operations = new ReplicaOperations(this, options.mintingId ?? own.replica, options)
     this.hints = new HintedHandoff(this)
     this.moves = new MoveTally(this)
     this.sender = new Sender(this)

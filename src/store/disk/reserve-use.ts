@@ -1,32 +1,53 @@
 /**
- * What a full storage still takes: a delete, and whatever stores no value. A server must note that
- * a back end has joined, that a user's tickets have ended, and which epochs it may give to deletes.
- *
- * It also records what a running action has done, or the next back end would send its mail again.
+ * What a full storage still takes, and how far into its reserve. The less a user can cause of a kind
+ * of write, the further it may go, so no user can use up the room for her own erasure.
  */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
-import { doneWorkPrefixes } from '../../support/action-keys.ts'
+import { actionsName, doneWorkPrefixes } from '../../support/action-keys.ts'
+import { isKeyOfRights, removalMark } from '../../support/removal-keys.ts'
+
+type Put = Extract<StorageOperation, { type: 'put' }>
 
 const [row, value, tombstone] = [prefixes.row[0], prefixes.value[0], prefixes.tombstone[0]]
-const doneWork = doneWorkPrefixes.map(prefix => encodeUtf8(prefix))
-/** Actions go on while only one server is full, and must leave it room for deletes and logins. */
-const doneWorkShare = 0.5
+
+const shares = {
+  /** What a running action has done, or the next back end would send its mail again. */
+  doneWork: 4 / 8,
+  /** The action by which an admin removes a member, or deletes a team. */
+  removal: 5 / 8,
+  /** The tombstone of a small value is larger than that value. */
+  delete: 7 / 8,
+  /** Members and erased users, and what is no value, such as the note that tickets have ended. */
+  rights: 1
+}
 
 export function withReserve(batch: readonly StorageOperation[]): readonly StorageOperation[] {
-  const puts = (kind: number | undefined): boolean =>
-    batch.some(({ type, key }) => type === 'put' && key[0] === kind)
-  const isValue = (puts(row) || puts(value)) && !puts(tombstone)
-  if (isValue && !batch.some(isDoneWork)) return batch
-  const reserveShare = isValue ? doneWorkShare : 1
+  const reserveShare = shareOf(batch.filter(each => each.type === 'put'))
+  if (reserveShare === 0) return batch
   return batch.map(each => (each.type === 'put' ? { ...each, reserveShare } : each))
 }
 
-function isDoneWork(operation: StorageOperation): boolean {
-  if (operation.key[0] !== row) return false
-  const key = keyOfRow(operation.key)
-  const name = partsOf(key)?.[0] ?? key
-  return doneWork.some(prefix => prefix.every((byte, at) => byte === name[at]))
+function shareOf(puts: readonly Put[]): number {
+  const has = (kind: number | undefined): boolean => puts.some(({ key }) => key[0] === kind)
+  const keys = puts.filter(({ key }) => key[0] === row).map(({ key }) => keyOfRow(key))
+  if ((keys.length === 0 && !has(value)) || keys.some(isKeyOfRights)) return shares.rights
+  if (has(tombstone)) return shares.delete
+  const names = keys.map(ownNameOf).filter(name => name.startsWith(`${actionsName}:`))
+  if (names.length === 0) return 0
+  if (puts.some(namesRemoval)) return shares.removal
+  const isDone = names.some(name => doneWorkPrefixes.some(prefix => name.startsWith(prefix)))
+  return isDone ? shares.doneWork : 0
 }
+
+/** The name of a key or of its list, if it is one of the library's own. */
+function ownNameOf(key: Uint8Array): string {
+  const name = partsOf(key)?.[0] ?? key
+  return name[0] === 0x40 ? toMapKey(name) : ''
+}
+
+/** An action's id is in the keys of its decision and its answer, and in the value of its inbox. */
+const namesRemoval = (put: Put): boolean =>
+  [put.key, put.value].some(bytes => toMapKey(bytes).includes(removalMark))

@@ -18,6 +18,7 @@ import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, Platform } from '../runtime/platform.ts'
+import { isKeyOfRights } from '../../support/removal-keys.ts'
 import { utf8 } from '../../support/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
@@ -82,6 +83,7 @@ export function createRingPeer(
     fixedRows: [...state.fixedRows, expiryMark],
     entryPeers: entryPeersOf(options.join),
     keysMax,
+    isSpareKey: isKeyOfRights,
     neighboursMax: platform.defaults.neighboursMax ?? membersMax,
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,

@@ -10,6 +10,7 @@ import type { Invariants } from './invariants.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
 import type { TakenCalls } from './taken-calls.ts'
+import type { WaitingActions } from './waiting-actions.ts'
 
 export interface OutboxSteps {
   /** See `Outbox.isDevice`. */
@@ -19,6 +20,7 @@ export interface OutboxSteps {
   readonly rows: OutboxRows
   readonly callers: Callers
   readonly sender: Sender
+  readonly actions: WaitingActions
   readonly taken: TakenCalls
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */

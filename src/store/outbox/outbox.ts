@@ -135,6 +135,7 @@ export class Outbox implements Overlay, SendingOutbox {
       rows: this.#rows,
       callers: this.#callers,
       sender: this.#sender,
+      actions: this.actions,
       taken: this.taken,
       invariants: this.invariants,
       isEnding: () => this.isEnding,

@@ -4,6 +4,7 @@
  * photo and the report are on the server. So every sync state counts it as unsent, and once it is
  * sent, nothing is left for her device to do. Nothing waits for an action, so no circle can form.
  */
+import { removesOnlyOthers } from '../../support/removal-keys.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'
@@ -41,6 +42,8 @@ export class WaitingActions {
   readonly #waits = new Map<string, () => void>()
   /** The kinds that each tab has yet to answer for. It gets no second question meanwhile. */
   readonly #asked = new WeakMap<AskParts, Set<string>>()
+  /** The last write for which the servers had no room. */
+  #unfit: OutboxEntry | undefined
   #isStopped = false
 
   constructor(
@@ -56,7 +59,7 @@ export class WaitingActions {
   /** True if this write of an inbox must not be sent yet. Its key is woken when it may. */
   holdsBack(entry: OutboxEntry): boolean {
     this.#noteScopes(entry)
-    if (this.#isFree(entry)) return false
+    if (this.#isFree(entry) || this.#mayOvertake(entry)) return false
     if (this.#waits.has(entry.name)) return true
     if (kindsAwaitedBy(entry).length === 0 && this.#earlierWrites()()) {
       this.#free.add(entry)
@@ -83,6 +86,12 @@ export class WaitingActions {
     // After a new login, the work that was refused with it goes first again.
     if (entry.stage === 'refused') this.#free.delete(entry)
     if (this.#waits.size > 0) this.#lookAgain()
+  }
+
+  metFullServer(entry: OutboxEntry): void {
+    if (entry.isOfInbox) return
+    this.#unfit = entry
+    for (const name of this.#waits.keys()) this.#send(name)
   }
 
   stop(): void {
@@ -115,6 +124,12 @@ export class WaitingActions {
   /** A write that has been sent before was free then, perhaps in an earlier run. */
   #isFree(entry: OutboxEntry): boolean {
     return entry.mayBeStoredElsewhere || this.#free.has(entry)
+  }
+
+  /** Ada's edit waits for space, and her removal of the member who fills the server must not. */
+  #mayOvertake({ key, value }: OutboxEntry): boolean {
+    const isFull = this.#unfit !== undefined && isUnsent(this.#entries, this.#unfit)
+    return isFull && removesOnlyOthers(key, value)
   }
 
   #waitingOf(name: string): readonly OutboxEntry[] {

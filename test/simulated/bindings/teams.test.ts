@@ -1,5 +1,6 @@
 /** What few days reach of teams. */
 import { expect, onTestFinished, test } from 'vitest'
+import { limitReserveBytesMin } from '../../../src/core/limits.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
 import { markRestored } from '../../../src/support/restore-mark.ts'
 import { ada } from '../../setup/cast.ts'
@@ -17,7 +18,8 @@ test('after a restore, a user logs in to a full server, and has her teams', asyn
       await teams.found('ann', 'The office', { id: 'office' })
       await markRestored(peer)
       const { storage } = cluster.peer(ada)
-      storage.limit = limitOf(storage, 1)
+      // The reserve is used up too.
+      storage.limit = limitOf(storage, -limitReserveBytesMin)
       return (await teams.grantsOf('ann')).map(({ prefix }) => prefix)
     } finally {
       teams.stop()

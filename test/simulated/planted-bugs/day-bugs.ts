@@ -69,8 +69,8 @@ export const dayBugs: readonly PlantedBug[] = [
     name: 'tombstone-has-no-reserve',
     breaks: 'a full server refuses the delete of a small value',
     file: 'store/disk/reserve-use.ts',
-    find: '&& !puts(tombstone)',
-    replace: '|| puts(tombstone)',
+    find: 'if (has(tombstone)) return shares.delete',
+    replace: 'if (has(tombstone)) return 0',
     day: true,
     check: 'LOCKED-OUT'
   },

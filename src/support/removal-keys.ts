@@ -1,0 +1,51 @@
+/**
+ * The writes that take a right away, or lead to free space. A full server still stores them
+ * (`store/disk/reserve-use.ts`), and knows them by their keys.
+ */
+import { toMapKey } from '../core/bytes/bytes.ts'
+import { partsOf } from '../core/ring/two-part-key.ts'
+import { partsOfSender } from './action-keys.ts'
+import { textOf } from './text.ts'
+
+/** How the names begin that say who is in which team, and who is erased. Only back ends write them. */
+const ofRights = /^@(team:|teams:|teams-(of:|all$|erasing$)|users:erased:|users-(orders|answers)$)/
+/** A change of a team begins with a note in this list, so a full server refuses the others there. */
+const unsettledList = '@teams-unsettled'
+/** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
+export const removalMark = '-de1e7e'
+
+/** True for the keys in which back ends keep members and erased users, and note a removal. */
+export function isKeyOfRights(key: Uint8Array): boolean {
+  const [name, item = new Uint8Array()] = partsOf(key) ?? [key]
+  // Every write asks, and few names begin with `@`.
+  if (name[0] !== 0x40) return false
+  const text = toMapKey(name)
+  return text === unsettledList ? toMapKey(item).includes(removalMark) : ofRights.test(text)
+}
+
+/** True for an action that changes a team, and adds no member, invitation or name to it. */
+export function isRemoval(name: string, input: unknown): boolean {
+  const { type = '' } = Object(input) as { readonly type?: string }
+  return name === '@teams' && ['remove', 'set-role', 'withdraw', 'delete'].includes(type)
+}
+
+/**
+ * True for an inbox whose actions are all removals, and none of its own user. Her unsent edits need
+ * the rights that she gives up.
+ */
+export function removesOnlyOthers(inbox: Uint8Array, value: Uint8Array | undefined): boolean {
+  const sender = partsOfSender(toMapKey(partsOf(inbox)?.[1] ?? inbox))
+  try {
+    const actions = JSON.parse((value && textOf(value)) ?? '') as readonly {
+      readonly id?: string
+      readonly input?: { readonly user?: string }
+    }[]
+    return actions.every(
+      ({ id, input }) =>
+        id === undefined || (id.includes(removalMark) && input?.user !== sender?.user)
+    )
+  } catch {
+    // A changed page has written something else.
+    return false
+  }
+}
