@@ -46,9 +46,10 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const found = list?.includes(0x40) !== true ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
   if (list === undefined || found === null) return undefined
   const [path, length] = [list.subarray(0, found.index), Number(found[1])]
-  return found[1] === undefined
-    ? path
-    : itemKey(path.subarray(0, length), path.subarray(length + 1))
+  if (found[1] === undefined) return path
+  // Otherwise `notes:x~ben:@yjs.7` would pass for the log of an entry whose id ends in `~ben`.
+  const isAtSlash = path[length] === 0x2f && String(length) === found[1]
+  return isAtSlash ? itemKey(path.subarray(0, length), path.subarray(length + 1)) : undefined
 }
 
 /**

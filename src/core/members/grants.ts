@@ -33,6 +33,7 @@ export type Right = 'read' | 'write'
 
 export const SLASH = 0x2f
 const COLON = 0x3a
+const TILDE = 0x7e
 
 /** `:presence`, without the last colon. */
 export const allRooms: Uint8Array = roomKey(new Uint8Array()).subarray(0, -1)
@@ -54,7 +55,10 @@ export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean
 
 function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
   const id = entryOfWrite(key)
-  return id !== undefined && equalBytes(id.subarray(-ending.length), ending)
+  const endsWell = (name: Uint8Array): boolean => equalBytes(name.subarray(-ending.length), ending)
+  // A log can be read as a list, in which an item with another's ending would pass for her entry.
+  const item = partsOf(key)?.[1] ?? key
+  return id !== undefined && endsWell(id) && (!item.includes(TILDE) || endsWell(item))
 }
 
 /**
