@@ -14,6 +14,7 @@ import { serveUsersOn } from '../bindings/users/user-server.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
 import type { Peer } from '../store/api/peer.ts'
+import { connectedUser } from '../store/operations/connected-user.ts'
 import { namesUnder } from '../store/operations/stored-names.ts'
 
 export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
@@ -41,7 +42,7 @@ export type {
 export function startServer<Extra = void, const Rules extends TeamRules | undefined = undefined>(
   options: ServerOptions<Extra, Rules>
 ): Promise<AppServer<Extra, Rules>> {
-  const host = { authorityOf, issueTicket, namesUnder, openStore: openAppStore }
+  const host = { authorityOf, issueTicket, connectedUser, namesUnder, openStore: openAppStore }
   return startServerOn(host, options as unknown as AnyServerOptions)
 }
 

@@ -9,6 +9,7 @@ import {
   type SessionHandlerOptions
 } from '../bindings/session/handler.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
+import { connectedUser } from '../store/operations/connected-user.ts'
 
 export type { SessionHandler, SessionHandlerOptions } from '../bindings/session/handler.ts'
 
@@ -20,5 +21,5 @@ export type { SessionHandler, SessionHandlerOptions } from '../bindings/session/
 export function sessionHandler<Extra = void>(
   options: SessionHandlerOptions<Extra>
 ): SessionHandler<Extra> {
-  return sessionHandlerOn({ issueTicket, authorityOf }, options)
+  return sessionHandlerOn({ issueTicket, authorityOf, connectedUser }, options)
 }

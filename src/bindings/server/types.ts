@@ -47,8 +47,11 @@ export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined
    * @default the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
    */
   readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
-  /** The options `lifetimeMs` and `path` of `sessionHandler`. @default an hour, at `/mesh/session` */
-  readonly session?: Pick<SessionHandlerOptions, 'lifetimeMs' | 'path'> | undefined
+  /**
+   * The options `lifetimeMs`, `devicesMax` and `path` of `sessionHandler`.
+   * @default an hour, for 100 devices of a user, at `/mesh/session`
+   */
+  readonly session?: Pick<SessionHandlerOptions, 'lifetimeMs' | 'devicesMax' | 'path'> | undefined
   /** Other sites whose pages may send requests, such as `'https://app.example'`. @default none */
   readonly origins?: readonly string[] | undefined
   /**

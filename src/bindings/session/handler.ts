@@ -14,7 +14,7 @@ import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '
 import { mustBeOwnSite } from '../http/origins.ts'
 import { answering, preflight } from '../http/small-handler.ts'
 import { isSigningOut } from './signing-out-cookie.ts'
-import { TicketedDevices } from './ticketed-devices.ts'
+import { devicesOfUser, TicketedDevices } from './ticketed-devices.ts'
 import { userHeader } from './user-header.ts'
 
 /** The options of `sessionHandler`. */
@@ -33,6 +33,12 @@ export interface SessionHandlerOptions<Extra = void> extends Pick<
   readonly login: HttpOptions<Extra>['login']
   /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
   readonly lifetimeMs?: number | undefined
+  /**
+   * How many devices of one user may get tickets within three of those lifetimes, up to 1,000. Raise
+   * it if many tills or screens share an account.
+   * @default 100
+   */
+  readonly devicesMax?: number | undefined
 }
 
 /** Answers a request, and never rejects. */
@@ -59,6 +65,8 @@ export type InnerSessionHandler<Extra> = SessionHandler<Extra> & {
 export interface Signer {
   readonly issueTicket: (key: string, options: TicketOptions) => string
   readonly authorityOf: (key: string) => string
+  /** The user as whom a device is connected to this peer, if it is. */
+  readonly connectedUser?: (peer: Peer, peerId: string) => string | undefined
 }
 
 const METHODS = 'GET, POST'
@@ -67,19 +75,20 @@ const hourMs = 3_600_000
 const attemptsMax = 3
 
 export function sessionHandlerOn<Extra>(
-  { issueTicket, authorityOf }: Signer,
+  { issueTicket, authorityOf, connectedUser }: Signer,
   options: SessionHandlerOptions<Extra>
 ): SessionHandler<Extra> {
   const shared = ['login', 'path', 'origins', 'onError']
-  const names = [...shared, 'peer', 'key', 'lifetimeMs']
+  const names = [...shared, 'peer', 'key', 'lifetimeMs', 'devicesMax']
   const reader = new OptionReader('sessionHandler options', options, names)
   const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
+  const devicesMax = reader.integer('devicesMax', devicesOfUser.default, 1, devicesOfUser.most)
   if (reader.parts('peer', ['expireTickets']) === undefined)
     reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
   reader.finish()
   const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
   const { peer, key } = options
-  const [authority, devices] = [authorityOf(key), new TicketedDevices(peer, lifetimeMs)]
+  const [authority, devices] = [authorityOf(key), new TicketedDevices(peer, lifetimeMs, devicesMax)]
 
   let isErased: ((user: string) => Promise<boolean>) | undefined
 
@@ -109,6 +118,9 @@ export function sessionHandlerOn<Extra>(
       const terms = { cluster: peer.cluster, peerId, grants, limits }
       // Signing comes first, so that what is no peer id is never noted.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })
+      // The ticket would be of no use without her key, but each `renew` of this user would end hers.
+      if ((connectedUser?.(peer, peerId) ?? user) !== user)
+        throw new Refusal(403, 'ERR_FORBIDDEN', 'This device is connected as another user.')
       const allowedMs = await devices.add(user, peerId)
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // A `renew` of a moment ago has missed this ticket, whose grants were read before it.

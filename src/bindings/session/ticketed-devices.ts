@@ -9,27 +9,33 @@ import { userInKey } from '../../support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { Refusal } from '../http/failures.ts'
 
-/** A user names the peer ids, and each costs the servers a note at every `renew`. */
-const itemsMax = 1000
+/**
+ * A user names the peer ids. Each can hold one of a server's connections, and takes a place in its
+ * table of ended tickets at every `renew`.
+ */
+export const devicesOfUser = { default: 100, most: 1000 } as const
 /** How long a ticket lasts whose device the servers could not note. */
 const unlistedLifetimeMs = 60_000
-const unlistedMax = 100_000
-
-interface Unlisted {
-  readonly user: string
-  readonly peerId: string
-  readonly untilMs: number
-}
+const unlistedUsersMax = 10_000
+/** The last ticket of a period ends with the next one. The third is for clocks that differ. */
+const periodsOfNote = 3
 
 export class TicketedDevices {
   readonly #peer: Peer
   readonly #lifetimeMs: number
-  /** The devices that full servers could not note. Only this app server can end their tickets. */
-  readonly #unlisted = new RecentMap<string, Unlisted>(unlistedMax)
+  readonly #devicesMax: number
+  /**
+   * For each user, the devices that full servers could not note, with the time of their last ticket.
+   * Only this app server can end their tickets.
+   */
+  readonly #unlisted = new RecentMap<string, Map<string, number>>(unlistedUsersMax)
+  /** For each user, the requests under way, whose devices the list may not show to each other. */
+  readonly #adding = new Map<string, { requests: number; readonly peerIds: Set<string> }>()
 
-  constructor(peer: Peer, lifetimeMs: number) {
+  constructor(peer: Peer, lifetimeMs: number, devicesMax: number) {
     this.#peer = peer
     this.#lifetimeMs = lifetimeMs
+    this.#devicesMax = devicesMax
   }
 
   /**
@@ -40,39 +46,64 @@ export class TicketedDevices {
    * there, but the `renew` of another app server misses her device. So that ticket is short.
    */
   async add(user: string, peerId: string): Promise<number> {
-    const period = Math.floor(Date.now() / this.#lifetimeMs)
-    const [list, item] = [devicesListOf(user), `${peerId}:${period}`]
-    const items = await this.#itemsOf(list, {})
-    if (items.includes(item)) return this.#lifetimeMs
-    if (items.length >= itemsMax)
-      throw new Refusal(429, 'ERR_OVERLOADED', 'Too many devices have tickets of this user.')
-    // The last ticket of this period ends with the next one. The third is for clocks that differ.
-    const expiresAt = (period + 3) * this.#lifetimeMs
+    const adding = this.#adding.get(user) ?? { requests: 0, peerIds: new Set<string>() }
+    this.#adding.set(user, adding)
+    adding.requests += 1
     try {
-      await this.#peer.put([list, item], null, '', { expiresAt })
-      return this.#lifetimeMs
-    } catch (error) {
-      if (!isStoreError(error) || error.code === 'ERR_CLOSED') throw error
-      const untilMs = Date.now() + 2 * unlistedLifetimeMs
-      this.#unlisted.set(`${list}:${peerId}`, { user, peerId, untilMs })
-      return Math.min(this.#lifetimeMs, unlistedLifetimeMs)
+      return await this.#add(user, peerId, adding.peerIds)
+    } finally {
+      if (--adding.requests === 0) this.#adding.delete(user)
     }
   }
 
   async endTickets(user: string): Promise<void> {
     const items = await this.#itemsOf(devicesListOf(user), majorityOf(this.#peer).read)
-    const peerIds = new Set(items.map(item => item.slice(0, item.lastIndexOf(':'))))
-    for (const [, unlisted] of this.#unlisted.entries())
-      if (unlisted.user === user && unlisted.untilMs > Date.now()) peerIds.add(unlisted.peerId)
+    const peerIds = new Set(items.map(peerIdOf))
+    for (const [peerId, signedMs] of this.#unlistedOf(user))
+      if (signedMs + 2 * unlistedLifetimeMs > Date.now()) peerIds.add(peerId)
     const options = { lifetimeMs: this.#lifetimeMs }
     await Promise.all([...peerIds].map(peerId => this.#peer.expireTickets(peerId, options)))
   }
 
+  async #add(user: string, peerId: string, added: Set<string>): Promise<number> {
+    const period = Math.floor(Date.now() / this.#lifetimeMs)
+    const [list, item] = [devicesListOf(user), `${peerId}:${period}`]
+    const items = await this.#itemsOf(list, {})
+    if (items.includes(item)) return this.#lifetimeMs
+    const known = new Set([...items.map(peerIdOf), ...this.#unlistedOf(user).keys(), ...added])
+    if (!known.has(peerId) && known.size >= this.#devicesMax)
+      throw new Refusal(
+        429,
+        'ERR_OVERLOADED',
+        `${this.#devicesMax} devices have had tickets of this user lately. Try again later, or raise the session's option devicesMax.`
+      )
+    added.add(peerId)
+    const expiresAt = (period + periodsOfNote) * this.#lifetimeMs
+    try {
+      await this.#peer.put([list, item], null, '', { expiresAt })
+      return this.#lifetimeMs
+    } catch (error) {
+      if (!isStoreError(error) || error.code === 'ERR_CLOSED') throw error
+      this.#unlisted.set(user, this.#unlistedOf(user).set(peerId, Date.now()))
+      return Math.min(this.#lifetimeMs, unlistedLifetimeMs)
+    }
+  }
+
+  /** Such a device counts for as long as its note would have. */
+  #unlistedOf(user: string): Map<string, number> {
+    const devices = this.#unlisted.get(user) ?? new Map<string, number>()
+    for (const [peerId, signedMs] of devices)
+      if (signedMs + periodsOfNote * this.#lifetimeMs <= Date.now()) devices.delete(peerId)
+    return devices
+  }
+
   async #itemsOf(list: string, quorum: { r?: number; sloppy?: boolean }): Promise<string[]> {
-    // Requests that come at the same moment can pass the bound together.
-    const { entries } = await this.#peer.range(list, { ...quorum, limit: 10 * itemsMax })
+    // Requests to several app servers at the same moment can pass the bound together.
+    const { entries } = await this.#peer.range(list, { ...quorum, limit: 10 * devicesOfUser.most })
     return entries.map(({ itemText = '' }) => itemText)
   }
 }
+
+const peerIdOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
 
 export const devicesListOf = (user: string): string => `@devices:${userInKey(user)}`

@@ -37,6 +37,9 @@ export function runOf(peer: Peer): Run {
   return link.run
 }
 
+/** False for a peer for which `runOf` throws. */
+export const isDirect = (peer: Peer): boolean => links.has(peer)
+
 export class DirectLink implements Link {
   readonly clock: Clock
   readonly random: Random

@@ -15,7 +15,7 @@ import { patienceMs } from '../../setup/patience.ts'
 const board: TicketGrant[] = [{ prefix: 'board', read: true, write: true }]
 const post = (user: string) => ({ method: 'POST', headers: { 'dynamesh-user': user } })
 
-async function site() {
+async function site(ofServer: object = {}) {
   const key = createKey()
   const common = { cluster: 'shop', authority: authorityOf(key), storage: 'memory', partitions: 64 }
   const start = async (options: object): Promise<Peer> => {
@@ -24,15 +24,17 @@ async function site() {
     return peer
   }
   const peer = await start({
+    ...ofServer,
     durable: true,
     listen: ['/ip4/127.0.0.1/tcp/0'],
     ticket: ({ peerId }: Peer) => issueTicket(key, { cluster: 'shop', peerId, role: 'operator' })
   })
   const handlerWith = (
     login: SessionHandlerOptions['login'],
-    onError = (_error: unknown) => {}
+    onError = (_error: unknown) => {},
+    options: Partial<SessionHandlerOptions> = {}
   ) => {
-    const handle = sessionHandler({ peer, key, path: '/api/mesh', login, onError })
+    const handle = sessionHandler({ peer, key, path: '/api/mesh', login, onError, ...options })
     const ask = (route: string, init?: RequestInit) =>
       handle(new Request(`http://app.test/api/mesh${route}`, init))
     const device = (user: string) =>
@@ -114,6 +116,39 @@ test('a name of 512 bytes gets tickets, and a longer one is refused at the first
   await Promise.all([nextEvent(peer, 'ticket:renewed'), handle.renew(user)])
   const answer = await handlerWith(() => ({ user: `${user}!`, grants: board })).ask('')
   expect(await answer.text()).toContain('1..512 bytes. This one has 513.')
+})
+
+const byHeader = ({ headers }: Request) => ({
+  user: headers.get('dynamesh-user') ?? '',
+  grants: board
+})
+
+test('no user gets a ticket for the connected device of another, and naming an id takes nothing', async () => {
+  const { ask, device } = (await site()).handlerWith(byHeader)
+  const statusOf = async (peerId: string, user: string) =>
+    (await ask(`/tickets/${peerId}`, post(user))).status
+  const ada = await device('ada')
+  await ada.put('board', null, 'card')
+  expect([await statusOf(ada.peerId, 'ben'), await statusOf(ada.peerId, 'ada')]).toEqual([403, 200])
+  const away = authorityOf(createKey())
+  expect([await statusOf(away, 'ben'), await statusOf(away, 'ada')]).toEqual([200, 200])
+})
+
+test.each([
+  ['with room', {}],
+  ['that is full', { keysMax: 1 }]
+])('one account gets tickets for a bounded number of devices of a server %s', async (_, limit) => {
+  const { handlerWith } = await site(limit)
+  const { ask } = handlerWith(byHeader, () => {}, { devicesMax: 3 })
+  const statusOf = async (peerId: string, user = 'ben') =>
+    (await ask(`/tickets/${peerId}`, post(user))).status
+  const [first = '', last = '', ...ids] = Array.from({ length: 12 }, () => authorityOf(createKey()))
+  expect(await statusOf(first)).toBe(200)
+  const atOnce = await Promise.all(ids.map(id => statusOf(id)))
+  expect(atOnce.filter(status => status === 200)).toHaveLength(2)
+  expect([await statusOf(last), await statusOf(first), await statusOf(last, 'ada')]).toEqual([
+    429, 200, 200
+  ])
 })
 
 test('bad options and a bad user are refused', async () => {
