@@ -9,12 +9,14 @@ import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../store/api/requests.ts'
 import { decodeUtf8 } from '../../support/escape.ts'
+import { isKeyOfRights } from '../../support/removal-keys.ts'
 import { utf8 } from '../../support/text.ts'
 import type { Access } from '../access/access.ts'
 import { currentItems, currentKeys, type Current } from '../entries/current-items.ts'
 import type { ErasedUsers } from '../entries/erased-users.ts'
 import { EntryFormat, entryNameOf, valuesOf, type Siblings } from '../entries/entry-format.ts'
 import type { KeyFormats } from '../entries/key-formats.ts'
+import { usageError } from '../invocation/arguments.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { returningTeam, type ReturningTeam } from './deleted-team.ts'
 import { inferredOptions } from './inferred-type.ts'
@@ -68,6 +70,7 @@ export async function planUndo(planning: Planning): Promise<Plan> {
   const logOfKey = (key: Uint8Array) => logs.get(decodeUtf8(logOf(key)))
   let compared = 0
   for await (const now of currentOf(planning, key => logOfKey(key) !== undefined)) {
+    mustBeAppData(now.key)
     if (compared++ % keysPerRedraw === 0)
       terminal.redraw(`comparing: ${compared} of about ${saved.records.size} entries`)
     const log = logs.size === 0 ? undefined : logOfKey(now.key)
@@ -89,6 +92,14 @@ export async function planUndo(planning: Planning): Promise<Plan> {
         plan.logWrites.push(...((await changeOf(planning, item))?.writes ?? []))
   }
   return plan
+}
+
+/** An old row would give a removed member her place again, and `renew` needs each note of a device. */
+function mustBeAppData(key: Uint8Array): void {
+  if (isKeyOfRights(key) || /^@(devices:|restored$)/.test(toMapKey(partsOf(key)?.[0] ?? key)))
+    throw usageError(
+      "An undo does not change members, invitations, tickets or erased users. Use the app's calls for that, or --team for a team that was deleted. Nothing was changed."
+    )
 }
 
 /** The keys of the edits of shared documents, by their lists. */
