@@ -11,20 +11,23 @@ import { promisify } from 'node:util'
  *
  * @throws the error of the file system, with its code
  */
-export async function makeFolder(folder: string): Promise<void> {
+export async function makeFolder(folder: string, mode = 0o777): Promise<void> {
   const path = resolve(folder)
   try {
-    await makeOne(path)
+    await makeOne(path, mode)
   } catch (error) {
     if (codeOf(error) !== 'ENOENT' || dirname(path) === path) throw error
-    await makeFolder(dirname(path))
-    await makeOne(path)
+    await makeFolder(dirname(path), mode)
+    await makeOne(path, mode)
   }
 }
 
-async function makeOne(path: string): Promise<void> {
+/** For a folder whose files only this user may read. Names in it can tell who the app's users are. */
+export const makePrivateFolder = (folder: string): Promise<void> => makeFolder(folder, 0o700)
+
+async function makeOne(path: string, mode: number): Promise<void> {
   try {
-    await mkdir(path)
+    await mkdir(path, mode)
   } catch (error) {
     if (codeOf(error) !== 'EEXIST' || !(await stat(path)).isDirectory()) throw error
     return

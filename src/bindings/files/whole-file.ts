@@ -2,7 +2,7 @@
 import { open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { makeFolder, syncFolder } from '../../adapters/filesystem/make-folder.ts'
+import { makePrivateFolder, syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { pieceBytes, randomHex } from './pieces.ts'
 
 const dayMs = 86_400_000
@@ -15,12 +15,12 @@ export async function writeWhole(
   publish: (draft: string, target: string) => Promise<void>
 ): Promise<void> {
   const draft = join(root, '.drafts', randomHex(16))
-  await makeFolder(dirname(draft))
+  await makePrivateFolder(dirname(draft))
   try {
     // A stream that opens the draft itself could do so after a refused body has had it deleted.
     const file = await open(draft, 'wx', 0o600)
     await pipeline(parts, file.createWriteStream({ flush: true, highWaterMark: pieceBytes }))
-    await makeFolder(dirname(target))
+    await makePrivateFolder(dirname(target))
     await publish(draft, target)
     await syncFolder(dirname(target))
   } finally {

@@ -6,7 +6,12 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { createTarDecoder, type ParsedTarEntry } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
-import { makeFolder, syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
+import {
+  makeFolder,
+  makePrivateFolder,
+  syncFile,
+  syncFolder
+} from '../../adapters/filesystem/make-folder.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { appNames, isContent, labelIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
 import { reasonOf } from '../../support/text.ts'
@@ -88,14 +93,15 @@ export async function mustBeEmpty(folder: string): Promise<void> {
  * last, so that no app starts on a part of them: a label without a store counts as a lost volume.
  */
 export async function unpackApp(file: string, folder: string, terminal: Terminal): Promise<void> {
-  await makeFolder(folder)
+  await makeFolder(dirname(folder))
+  await makePrivateFolder(folder)
   const draft = await mkdtemp(join(folder, draftPrefix))
   try {
     const parents = new Set<string>()
     let files = 0
     for await (const { header, body } of entriesOf(file, terminal)) {
       const path = join(draft, header.name)
-      if (!parents.has(dirname(path))) await makeFolder(dirname(path))
+      if (!parents.has(dirname(path))) await makePrivateFolder(dirname(path))
       parents.add(dirname(path))
       await using handle = await open(path, 'wx', 0o600)
       for await (const part of body) await handle.appendFile(part)

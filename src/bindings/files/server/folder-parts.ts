@@ -9,7 +9,11 @@ import { open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { makeFolder, syncFile, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import {
+  makePrivateFolder,
+  syncFile,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
 import type { StoreError } from '../../../core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
 import { pieceBytes } from '../pieces.ts'
@@ -25,7 +29,7 @@ export function folderParts(
 
   const append: Appending['append'] = async (file, offset, body, write) => {
     const draft = join(parts, file.path)
-    await makeFolder(dirname(draft))
+    await makePrivateFolder(dirname(draft))
     // Written at its offset, a part that two processes take at once does no harm.
     const handle = await open(draft, constants.O_WRONLY | constants.O_CREAT, 0o600)
     const writing = handle.createWriteStream({ start: offset, highWaterMark: pieceBytes })
@@ -45,7 +49,7 @@ export function folderParts(
     const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
     await Promise.all([pipeline(read, nowhere), flush(draft)])
     const target = join(root, file.path)
-    await makeFolder(dirname(target))
+    await makePrivateFolder(dirname(target))
     await publishOnce(draft, target)
     await syncFolder(dirname(target))
   }

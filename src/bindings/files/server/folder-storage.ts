@@ -1,7 +1,7 @@
 /** Files in a folder of the server. A file gets its name only when it is whole and flushed. */
 import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { makePrivateFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { pieceBytes } from '../pieces.ts'
 import { isUserSegment, missingError } from '../reference.ts'
@@ -67,7 +67,7 @@ export function folderStorage(folder: string): FileStorage {
       delete: async path => {
         const mark = join(marks, path)
         const makeMark = async (): Promise<void> => {
-          await makeFolder(dirname(mark))
+          await makePrivateFolder(dirname(mark))
           await writeFile(mark, '', { mode: 0o600 })
           await syncFolder(dirname(mark))
         }
@@ -86,7 +86,7 @@ export function folderStorage(folder: string): FileStorage {
       arrivals: {
         has: async path => (await fileAt(arrivals, path)) !== undefined,
         add: async path => {
-          await makeFolder(dirname(join(arrivals, path)))
+          await makePrivateFolder(dirname(join(arrivals, path)))
           await writeFile(join(arrivals, path), '', { mode: 0o600 })
         }
       }

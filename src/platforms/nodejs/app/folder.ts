@@ -6,7 +6,11 @@ import { randomUUID } from 'node:crypto'
 import { link, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
-import { makeFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import {
+  makeFolder,
+  makePrivateFolder,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../core/errors.ts'
 import { reasonOf } from '../../../support/text.ts'
 import { authorityOf, createKey } from '../authority.ts'
@@ -39,7 +43,8 @@ const anewAdvice = 'start once with DYNAMESH_START_ANEW=1'
 
 export async function openAppFolder(settings: FolderSettings): Promise<AppFolder> {
   const { folder, cluster, startAnew } = settings
-  await makeFolder(folder)
+  await makeFolder(dirname(folder))
+  await makePrivateFolder(folder)
   const found = await contentsOf(folder)
   const { label, hasData, isRestored } = found
   const joins = settings.join.length > 0
@@ -109,7 +114,7 @@ async function keyOf(
   const isKeyNew = settings.key === undefined && !hasKey
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
   if (isKeyNew) {
-    await makeFolder(join(folder, appNames.store))
+    await makePrivateFolder(join(folder, appNames.store))
     await writeWhole(file, createKey(), unlessThere)
   }
   const key = settings.key ?? (await readFile(file, 'utf8'))

@@ -73,8 +73,9 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   })
   const { key, authority, stores, restored } = opened
   try {
-    // The store has the peer's private key, and all users' data.
-    if (stores) await chmod(join(folder, appNames.store), 0o700).catch(() => undefined)
+    // These have the peer's private key, and all users' data and names.
+    for (const name of [appNames.store, appNames.uploads])
+      await chmod(join(folder, name), 0o700).catch(() => undefined)
     if (restored !== undefined) await takeIn(peer, restored, settings)
     // Only a server that is alone is restored to an earlier state, and it always answers itself.
     const ending = endEarlierTickets(peer).catch(() => undefined)
