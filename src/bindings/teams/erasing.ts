@@ -17,7 +17,8 @@ export type NamesUnder = (
   peer: Peer,
   kind: 'lists' | 'keys',
   prefix: Uint8Array,
-  signal: AbortSignal
+  signal: AbortSignal,
+  rest?: RegExp
 ) => AsyncIterable<Uint8Array>
 
 export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {

@@ -6,14 +6,24 @@
 import { assert, StoreError } from '../../core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { restoredAtMs } from '../../support/restore-mark.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { realSurroundings } from '../../support/surroundings.ts'
 import { agree } from '../agree/agree.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { erasedKey } from '../users/orders.ts'
 import { teamsMaxOf } from './grants.ts'
 import { generationOf, hashOf } from './ids.ts'
 import { teamLimits } from './limits.ts'
-import { caughtUp, outcomeOf, usersOf, type Change, type Outcome, type Roster } from './roster.ts'
+import {
+  afterRestore,
+  caughtUp,
+  outcomeOf,
+  usersOf,
+  type Change,
+  type Outcome,
+  type Roster
+} from './roster.ts'
 import { losesAccess, type CheckedRules } from './rules.ts'
 import {
   aboutId,
@@ -88,10 +98,15 @@ export class Memberships {
   }
 
   async #agree(team: string, change: Change, by: string | undefined, id: string): Promise<Outcome> {
-    const [rows, fullUsers] = await Promise.all([this.rowsOfTeam(team), this.#fullUsers(change)])
+    const getsRole = ['found', 'add', 'set-role'].includes(change.type)
+    const [rows, fullUsers, erasedUsers] = await Promise.all([
+      this.rowsOfTeam(team),
+      this.#fullUsers(change),
+      this.erasedAmong(getsRole ? usersOf(change) : [])
+    ])
     // Each call of `agree` leaves a key for good, also for a team that somebody has made up.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
-    const request = { id, change, by, fullUsers, nowMs: realSurroundings.wallMs() }
+    const request = { id, change, by, fullUsers, erasedUsers, nowMs: realSurroundings.wallMs() }
     // The function may run several times, and the run that counts need not be the last one.
     const outcomes = new Map<Roster | undefined, Outcome>()
     const agreed = await this.#agreeOn(team, rows, old => {
@@ -156,6 +171,14 @@ export class Memberships {
     return next
   }
 
+  async erasedAmong(users: readonly string[]): Promise<ReadonlySet<string>> {
+    const erased = new Set<string>()
+    await forEach(users, async user => {
+      if ((await this.peer.get(erasedKey(user), this.strict)).values.length > 0) erased.add(user)
+    })
+    return erased
+  }
+
   async #fullUsers(change: Change): Promise<ReadonlySet<string>> {
     const full = new Set<string>()
     const mayJoin = ['found', 'join', 'add'].includes(change.type)
@@ -166,16 +189,17 @@ export class Memberships {
     return full
   }
 
-  #agreeOn(
+  async #agreeOn(
     team: string,
     rows: TeamRows,
     change: (roster: Roster | undefined) => Roster | undefined
   ): Promise<Roster | undefined> {
+    const restoredMs = await restoredAtMs(this.peer, this.strict)
     return agree<Roster | undefined>(this.peer, rosterKey(team), old => {
       if ((old?.format ?? 1) !== 1)
         throw new StoreError('ERR_STORE_VERSION', 'A newer dynamesh has written this team.')
       const roster = old ?? (rows.length > 0 ? lostRoster(rows) : undefined)
-      return change(roster && caughtUp(roster, rows))
+      return change(roster && afterRestore(caughtUp(roster, rows), restoredMs))
     })
   }
 

@@ -15,6 +15,14 @@ const refusals = {
     'ERR_NOT_FOUND',
     'This invitation has expired, or was withdrawn. Ask for a new one.'
   ],
+  removed: [
+    'ERR_NOT_FOUND',
+    'An admin has removed you from this team, or changed your role, since this invitation was made. Ask for a new one.'
+  ],
+  'erased user': [
+    'ERR_NOT_FOUND',
+    'This user has been erased, and gets into no team until the name is readmitted.'
+  ],
   'last admin': [
     'ERR_CONFLICT',
     'A team needs an admin. Make another member an admin first, or delete the team.'

@@ -23,11 +23,16 @@ export interface Roster {
   readonly members: readonly (readonly [user: string, role: string])[]
   readonly invitations: readonly (StoredInvitation & { readonly version: number })[]
   /** A user whom an admin has removed, or given another role, cannot come back by an older link. */
-  readonly barred: readonly (readonly [userHash: string, version: number])[]
+  readonly barred: readonly Bar[]
   /** The ids of the last requests, so that one which is repeated after a crash counts once. */
   readonly requests: readonly string[]
   readonly isDeleted?: true
+  /** The time of the last restore that this roster has met, or 0. Release 0.5.0 has written none. */
+  readonly restoredMs?: number
 }
+
+/** `refusal` is what she is told. Release 0.5.0 has stored none, and told `'no invitation'`. */
+type Bar = readonly [userHash: string, version: number, refusal?: 'removed']
 
 export type Change =
   | { readonly type: 'found'; readonly name: string; readonly user: string }
@@ -49,6 +54,8 @@ export interface TeamRequest {
   readonly by: string | undefined
   /** Those of the change's users who have as many teams as their tickets hold. */
   readonly fullUsers: ReadonlySet<string>
+  /** Those of the change's users who are erased, and so could never use a role. */
+  readonly erasedUsers: ReadonlySet<string>
   readonly nowMs: number
 }
 
@@ -85,6 +92,7 @@ export function outcomeOf(
   const version = Math.max(roster.version + 1, Math.floor(nowMs))
   const changed = applied(rules, { ...roster, version }, request)
   if (typeof changed === 'string') return { refusal: changed }
+  if (users.some(user => request.erasedUsers.has(user))) return { refusal: 'erased user' }
   const next = tidied(rules, barring(before, changed, request), request)
   const refusal = brokenBound(rules, roster, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
@@ -133,8 +141,10 @@ function applied(
       // A member who opens a link again keeps her role.
       if (members.has(change.user)) return roster
       const link = invitations.find(({ id, expiresAt }) => id === change.id && expiresAt > nowMs)
-      const barredAt = new Map(roster.barred).get(hashOf(change.user)) ?? 0
-      return link === undefined || link.version < barredAt ? 'no invitation' : giving(link.role)
+      if (link === undefined) return 'no invitation'
+      const hash = hashOf(change.user)
+      const [, barredAt = 0, refusal] = roster.barred.find(([user]) => user === hash) ?? []
+      return link.version < barredAt ? (refusal ?? 'no invitation') : giving(link.role)
     }
     case 'add':
       return giving(change.role)
@@ -186,12 +196,13 @@ function barring(
   roster: Roster,
   { change, by }: TeamRequest
 ): Roster {
-  const [after, barred] = [new Map(roster.members), new Map(roster.barred)]
+  const after = new Map(roster.members)
+  const barred = new Map(roster.barred.map(bar => [bar[0], bar]))
   const isChanged = (user: string): boolean =>
     change.type === 'remove' || (before.has(user) && before.get(user) !== after.get(user))
-  for (const user of usersOf(change))
-    if (user !== by && isChanged(user)) barred.set(hashOf(user), roster.version)
-  return { ...roster, barred: [...barred].toSorted(([, a], [, b]) => a - b) }
+  const users = usersOf(change).filter(user => user !== by && isChanged(user))
+  for (const hash of users.map(hashOf)) barred.set(hash, [hash, roster.version, 'removed'])
+  return { ...roster, barred: [...barred.values()].toSorted(([, a], [, b]) => a - b) }
 }
 
 /** A link ends with its maker's right to manage, or a removed admin could let her friends in. */
@@ -228,6 +239,17 @@ function brokenBound(
     after.members.length > teamLimits.members ||
     utf8Bytes(JSON.stringify(after.members)) > teamLimits.rosterBytes
   return joined.length > 0 && isTooLarge() ? 'too many members' : undefined
+}
+
+/**
+ * A backup does not tell which of its links were withdrawn later, so a restore ends them all. The
+ * times are only compared for equality, so a wrong clock keeps none open.
+ */
+export function afterRestore(roster: Roster, restoredMs: number): Roster {
+  if (roster.restoredMs === restoredMs) return roster
+  return roster.restoredMs === undefined || roster.invitations.length === 0
+    ? { ...roster, restoredMs }
+    : { ...roster, restoredMs, version: roster.version + 1, invitations: [] }
 }
 
 /**

@@ -15,6 +15,7 @@ import { newInvitation } from './invitations.ts'
 import { teamLimits } from './limits.ts'
 import { Memberships } from './memberships.ts'
 import { errorOf } from './refusals.ts'
+import { settleRestoredLinks } from './restored-links.ts'
 import type { Change } from './roster.ts'
 import { checkedRules, mustBeRole, sharedAccesses, type TeamRules } from './rules.ts'
 import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
@@ -53,6 +54,7 @@ export function serveTeamsOn(
   }
   void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
   void settleLeftChanges({ memberships, onError: report, signal: ending.signal })
+  void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
 
   async function make(team: string, change: Change): Promise<void> {
     mustBe.team(team)
@@ -95,7 +97,10 @@ export function serveTeamsOn(
       if (users.length > teamLimits.members) throw errorOf('too many members')
       for (const user of users) mustBe.user(user)
       mustBeRole(rules, role)
-      await make(team, { type: 'add', users, role })
+      // A job that copies a directory still has the erased name, and the others need their places.
+      const erased = await memberships.erasedAmong(users)
+      await make(team, { type: 'add', users: users.filter(user => !erased.has(user)), role })
+      if (erased.size > 0) throw errorOf('erased user')
     },
     remove: async (team, user) => {
       mustBe.user(user)

@@ -263,7 +263,8 @@ export interface TeamServer<Rules extends TeamRules = TeamRules> {
     options?: { readonly id?: string | undefined }
   ): Promise<string>
   /**
-   * Adds one user or several to a team, or gives them this role if they are members already.
+   * Adds one user or several to a team, or gives them this role if they are members already. It
+   * leaves out those who are erased, and then rejects with the refusal `'erased user'`.
    *
    * @example await teamServer.add('flat', ['ben', 'cara'], 'member')
    */

@@ -1,14 +1,18 @@
 /** Takes a user who is being erased out of all teams. Each step may be repeated. */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { Entry } from '../../store/api/collections.ts'
-import { textOf, utf8 } from '../../support/text.ts'
+import { utf8 } from '../../support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { eraseGroup, type EraserParts } from './erasing.ts'
-import { generationPrefix, listOf, randomDigits, teamOfName } from './ids.ts'
+import { hashOf, isTeamId, listOf, randomDigits, teamOfName } from './ids.ts'
 import type { Memberships } from './memberships.ts'
 import { heirOf } from './roster.ts'
-import { allTeamsOf, generationIn, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
+import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
 
 type Parts = Omit<EraserParts, 'onError'>
+
+/** What follows the hash of a founder in each name that a grant for founding covers. */
+const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
 interface Loss {
   readonly id: string
@@ -33,7 +37,7 @@ export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {
   const rows = await memberships.rowsOfUser(user)
   // After a crash, only one of the two lists may show a team.
   const listed = [...membershipsIn(rows), ...(await teamsNaming(memberships, user))]
-  const deserted = await foundedWithData(parts, user, generationIn(rows))
+  const deserted = await eraseStrays(parts, user)
   for (const team of new Set(listed.map(({ id }) => id))) {
     const outcome = await memberships.agree(
       team,
@@ -84,20 +88,26 @@ async function teamsNaming(
   return found
 }
 
-/** A page fills a new team before a server knows it, so a team may have data and no roster. */
-async function foundedWithData(
-  parts: Parts,
-  user: string,
-  generation: number
-): Promise<Set<string>> {
+/**
+ * A page fills a new team before a server knows it, so a team may have data and no roster, in any of
+ * her generations. The grant for founding also covers names that are no team's, which go at once.
+ *
+ * Resolves to the teams that have data.
+ */
+async function eraseStrays(parts: Parts, user: string): Promise<Set<string>> {
   const { memberships, namesUnder, signal } = parts
+  const { peer, rules } = memberships
+  const options = { w: majorityOf(peer).write.w, signal }
   const teams = new Set<string>()
-  for (const collection of memberships.rules.teamCollections)
-    for (const each of new Set([0, generation])) {
-      const prefix = utf8(listOf(collection, generationPrefix(user, each)).slice(0, -1))
-      for await (const list of namesUnder(memberships.peer, 'lists', prefix, signal)) {
-        const team = teamOfName(textOf(list) ?? '')
-        if (team !== undefined) teams.add(team)
+  for (const collection of rules.teamCollections)
+    for (const kind of ['lists', 'keys'] as const) {
+      const prefix = utf8(listOf(collection, hashOf(user)))
+      for await (const name of namesUnder(peer, kind, prefix, signal, anyGeneration)) {
+        // Only the team's id is read, and the rest of a name need not be a text.
+        const team = teamOfName(toMapKey(name))
+        if (isTeamId(team)) teams.add(team)
+        else if (kind === 'lists') await peer.deleteList(name, options)
+        else await peer.delete(name, null, { ...options, force: true })
       }
     }
   return teams

@@ -74,7 +74,8 @@ export async function storedNames(
 
 /**
  * The lists, or the keys of one part, that a grant for `prefix` covers. Lists lie in the order of
- * their lengths, so it seeks the prefix once for each length that the cluster has.
+ * their lengths, so it seeks the prefix once for each length that the cluster has. `rest` says what
+ * may follow the prefix, if that is more than with a grant.
  *
  * @throws `ERR_READ_QUORUM` if some names may be missing
  */
@@ -82,7 +83,8 @@ export async function* namesUnder(
   peer: Peer,
   kind: NameKind,
   prefix: Uint8Array,
-  signal: AbortSignal
+  signal: AbortSignal,
+  rest = /^([:/]|$)/
 ): AsyncGenerator<Uint8Array> {
   const start = toMapKey(prefix)
   const seek = (length: number): Uint8Array =>
@@ -95,7 +97,7 @@ export async function* namesUnder(
       throw new StoreError('ERR_READ_QUORUM', 'Some lists have no server that answers. Try again.')
     for (const name of names) {
       const text = toMapKey(name)
-      if (text.startsWith(start) && /^([:/]|$)/.test(text.slice(start.length))) yield name
+      if (text.startsWith(start) && rest.test(text.slice(start.length))) yield name
     }
     if (next === undefined) return
     const reached = partsOf(next)?.[0] ?? next

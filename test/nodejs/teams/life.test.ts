@@ -122,7 +122,7 @@ describe('invitations', () => {
     await ben.teams.join(code)
     expect(await members()).toEqual(['ada:admin', 'ben:viewer'])
     await team.remove('ben')
-    expect(await outcomeOf(ben.teams.join(code))).toBe('no invitation')
+    expect(await outcomeOf(ben.teams.join(code))).toBe('removed')
     await ben.teams.join((await app.teams.invite(id, 'member')).code)
     expect(await members()).toEqual(['ada:admin', 'ben:member'])
   })

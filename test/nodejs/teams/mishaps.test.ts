@@ -30,7 +30,7 @@ test('a member who has left just before his removal needs a new link', async () 
   const [ben, { code }] = [await app.logIn('ben'), await app.teams.invite(id, 'member')]
   await (await teamOf(ben, id)).leave()
   await app.teams.remove(id, 'ben')
-  expect(await outcomeOf(ben.teams.join(code))).toBe('no invitation')
+  expect(await outcomeOf(ben.teams.join(code))).toBe('removed')
   expect(await outcomeOf(ben.teams.join((await app.teams.invite(id, 'member')).code))).toBe('done')
 })
 

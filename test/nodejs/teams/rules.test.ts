@@ -108,6 +108,15 @@ describe('own entries', () => {
     expect(grantsKey([grantOf(own)], 'write', itemKey(log, utf8('1~ada')))).toBe(false)
   })
 
+  test('no list that looks like the log of an own text takes an entry of another author', () => {
+    const [grants, log] = [[grantOf(own)], logOf(keyBytes(['notes:a', 'x~ada']))]
+    const writes = (list: Uint8Array, id: string) =>
+      grantsKey(grants, 'write', itemKey(list, utf8(id)))
+    expect([writes(log, '0.abcdefgh.1'), writes(log, '1~ben')]).toEqual([true, false])
+    for (const list of ['notes:a:x~ada:@yjs.7', 'notes:a/x~ada:@yjs.07', 'notes:a/x~ada:@yjs.2'])
+      expect([writes(utf8(list), '1'), writes(utf8(list), '1~ben')]).toEqual([false, false])
+  })
+
   test('a tab with own entries does not replace the ticket of one with all, or of another author', () => {
     const [all, ada, ben] = [
       termsWith({ prefix: 'notes', read: true, write: true }),
@@ -131,6 +140,7 @@ describe('a roster', () => {
       change,
       by: undefined,
       fullUsers: new Set(),
+      erasedUsers: new Set(),
       nowMs: 1
     })
   const changed = (...given: Parameters<typeof after>) => {
