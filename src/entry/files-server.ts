@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-export { fileUrl } from '../bindings/files/reference.ts'
+export { fileUrl, isFileOf } from '../bindings/files/reference.ts'
 export type { FileStorage, StoredFile } from '../bindings/files/server/file-storage.ts'
 export { folderStorage } from '../bindings/files/server/folder-storage.ts'
 export { filesHandler, type FilesHandler } from '../bindings/files/server/handler.ts'

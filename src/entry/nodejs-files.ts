@@ -7,7 +7,7 @@ import { openNodejsDevice } from '../bindings/files/nodejs-device.ts'
 import { openFilesOn } from '../bindings/files/files.ts'
 import type { Files, FilesOptions } from '../bindings/files/types.ts'
 
-export { fileUrl, type FileReference } from '../bindings/files/reference.ts'
+export { fileUrl, isFileOf, type FileReference } from '../bindings/files/reference.ts'
 export type { Files, FilesOptions, FileView, UnsentFile, Uploads } from '../bindings/files/types.ts'
 
 /**

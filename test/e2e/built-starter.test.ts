@@ -243,7 +243,7 @@ test('a link that is pasted into an open tab leaves the address bar, and lets no
   await page.goto(link)
   await ben.button('Join').click()
   expect(page.url()).toBe(`${url}/`)
-  await ben.sees('This invitation has expired, or was withdrawn.')
+  await ben.sees('An admin has removed you from this team')
   await ben.button('Decline').click()
   await ben.button('Join').waitFor({ state: 'detached' })
 })
@@ -313,6 +313,21 @@ test('a visit extends the login in the browser too', async () => {
       ({ name, expires }) => name.endsWith('session_token') && expires * 1000 > endMs + dayMs
     )
   )
+})
+
+test('a login that is ended on another device ends in its open page', async () => {
+  const laptop = await visit('/login')
+  onTestFinished(() => laptop.page.context().close())
+  await laptop.enter(account.email, account.password)
+  await laptop.sees('on the server')
+  const refused = laptop.page.waitForResponse(
+    response => response.url().includes('/tickets/') && response.status() === 401
+  )
+  const cookie = (await ada.page.context().cookies()).map(each => `${each.name}=${each.value}`)
+  expect(await post('/api/auth/revoke-other-sessions', { cookie: cookie.join('; ') }, '{}')).toBe(
+    200
+  )
+  await refused
 })
 
 test('SIGTERM lets an action end, and the login outlasts the process', async () => {

@@ -102,6 +102,21 @@ function noReference(): StoreError {
   return new StoreError('ERR_VALUE_TYPE', 'This is no reference that files.add has returned.')
 }
 
+/**
+ * Says whether a file was added to `group`, and by `user` if you name one. Whoever may write an entry
+ * can put any reference into it, so ask before you delete or copy the file of another user's entry.
+ *
+ * @example if (isFileOf(photo, { group: 'board:42' })) await files.delete(photo)
+ */
+export function isFileOf(
+  file: { readonly path: string },
+  { group, user }: { readonly group: string; readonly user?: string | undefined }
+): boolean {
+  const [wanted, { path }] = [segmentOf(group, 'group'), Object(file) as { path?: unknown }]
+  if (typeof path !== 'string' || !isPath(path) || groupOf(path) !== wanted) return false
+  return user === undefined || userOf(path) === segmentOfUser(user)
+}
+
 export function mustFit(size: number, fileBytesMax: number): void {
   if (size > fileBytesMax)
     throw new StoreError(

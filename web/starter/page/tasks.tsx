@@ -1,4 +1,5 @@
 /** One team's tasks. An edit is on the screen at once, so the page keeps no copy of the data. */
+import { isFileOf } from 'dynamesh/files'
 import { useFile } from 'dynamesh/files/react'
 import { useActions, useEdits, useEntries } from 'dynamesh/react'
 import type { Edits } from 'dynamesh/rendered'
@@ -70,7 +71,10 @@ function Row({ id, task, taker, tasks, children }: RowProps) {
   async function removePhoto() {
     // A delete is final, so it comes after the edit, which may fail.
     await edit({ photo: null })
-    if (task.photo) await session?.files.delete(task.photo)
+    if (!task.photo || !session) return
+    // A teammate can put any reference into a task, also that of a photo in another of your teams.
+    const group = tasksOf(session.peer, team.id).list
+    if (isFileOf(task.photo, { group })) await session.files.delete(task.photo)
   }
 
   return (

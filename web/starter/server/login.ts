@@ -28,6 +28,10 @@ export async function openLogin(mesh: Mesh) {
     secret: secretIn(`${accounts}.secret`),
     emailAndPassword: { enabled: true },
     rateLimit: { enabled: true },
+    // An open page goes on without its cookie, until `renew` makes it show that again.
+    databaseHooks: {
+      session: { delete: { after: ({ userId }) => mesh.renew(userId).catch(console.error) } }
+    },
     hooks: {
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
