@@ -275,6 +275,46 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'cannot bring anything back from an offline device once erased',
       'nodejs/operator/erase.test.ts',
       'erases a user down to the bytes'
+    ],
+    [
+      'cannot get into a team once erased, or leave data in a team that was never founded',
+      'nodejs/teams/ended-rights.test.ts',
+      'an erased user leaves nothing under his hash'
+    ],
+    [
+      'cannot join a restored app by an invitation from its backup',
+      'nodejs/teams/ended-rights.test.ts',
+      'a restore ends the invitations of its backup'
+    ],
+    [
+      "cannot get a place back by an operator's undo of the list of members",
+      'nodejs/teams/ended-rights.test.ts',
+      'an undo refuses the lists'
+    ],
+    [
+      "cannot pass a list off as the log of its shared text, to write under another's name",
+      'nodejs/teams/rules.test.ts',
+      'no list that looks like the log'
+    ],
+    [
+      'cannot prevent its removal or its erasure by filling the server',
+      'nodejs/teams/full-server.test.ts',
+      'the command erases a user whose deletes'
+    ],
+    [
+      'cannot get a ticket for a device that is connected as another user',
+      'nodejs/session/handler.test.ts',
+      'no user gets a ticket for the connected device'
+    ],
+    [
+      'cannot get tickets for more than a bounded number of devices',
+      'nodejs/session/handler.test.ts',
+      'one account gets tickets for a bounded number'
+    ],
+    [
+      'cannot go on in an open page of the starter once its login has ended',
+      'e2e/built-starter.test.ts',
+      'a login that is ended on another device'
     ]
   ],
   'A server, or another replica': [
@@ -349,6 +389,11 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'cannot read the key or the data folder, or find a key in the list of processes',
       'nodejs/cli/authority.test.ts',
       'an operator makes a key, admits an edge peer and revokes a client'
+    ],
+    [
+      "cannot list the names of an app's users in its folder",
+      'nodejs/teams/ended-rights.test.ts',
+      'no other user of the machine can list'
     ],
     [
       'can use a cluster that has neither secret nor authority',
