@@ -380,6 +380,19 @@ export interface ErrorTable {
    */
   ERR_FORBIDDEN: 'NotAdmittedError'
   /**
+   * The app's model does not allow this write: it does not fit its collection, or the user's role.
+   * `details.reason` says why, in words for the user.
+   * @remedy Show the reason. Ask `can` before you offer an edit.
+   */
+  ERR_REJECTED: 'NotAdmittedError'
+  /**
+   * No server can check this write yet. The servers lack the app's model, theirs is older than the
+   * page's, or too few of them answer. A device keeps the write and tries again, and an `error` event
+   * tells of that.
+   * @remedy Finish the deploy, and start each server with the model.
+   */
+  ERR_DEFERRED: 'QuorumError'
+  /**
    * Two peers differ in `cluster`, `partitions` or `replicas`.
    * @remedy Use the same values on all peers. The message lists what differs.
    */

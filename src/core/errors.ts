@@ -87,6 +87,8 @@ const CODES: {
   ERR_NOT_ADMITTED: ['NotAdmittedError', false],
   ERR_REVOKED: ['NotAdmittedError', false],
   ERR_FORBIDDEN: ['NotAdmittedError', false],
+  ERR_REJECTED: ['NotAdmittedError', false],
+  ERR_DEFERRED: ['QuorumError', true],
   ERR_CLUSTER_CONFIG_MISMATCH: ['ConfigError', false],
   ERR_NOT_DURABLE: ['ConfigError', false],
   ERR_CONFIG: ['ConfigError', false],

@@ -9,6 +9,8 @@
 export const keyBytesMax = 1024
 /** Longest value in bytes; a larger one is refused with `ERR_VALUE_TOO_LARGE`. (*wire*) */
 export const valueBytesMax: number = 1024 * 1024
+/** Characters of the reason for which a model refuses a write; a longer one is cut. (*wire*) */
+export const reasonLengthMax = 500
 /**
  * Most siblings that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`.
  * Repair and handoff are not refused by it, and neither are offline writes: all those of a member,

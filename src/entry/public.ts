@@ -12,6 +12,8 @@ export type {
   Entries,
   EntriesOptions,
   Entry,
+  EntryCheck,
+  EntryWrite,
   Item,
   LiveEntries,
   LiveEntry

@@ -29,7 +29,8 @@ export function grantOf(given: unknown): Grant {
     'write',
     'itemsMax',
     'exact',
-    'author'
+    'author',
+    'label'
   ])
   const parts: readonly unknown[] = [reader.get('prefix')].flat()
   // An id that is empty by mistake must not grant the keys of all users.
@@ -60,9 +61,12 @@ export function grantOf(given: unknown): Grant {
   // A user that is undefined by mistake must not grant the entries of all users.
   const hasAuthor = Object.hasOwn(Object(given) as object, 'author')
   const ending = hasAuthor ? endingIn(reader, grant, exact) : undefined
+  const label = reader.text('label', '', keyBytesMax)
+  if (label !== '' && grant.write) reader.problem('ERR_OPTIONS', 'label cannot go with write: true')
   reader.finish()
   return {
     ...grant,
+    ...(label !== '' && { label: utf8(label) }),
     ...(itemsMax !== undefined && { itemsMax }),
     ...(exact && { exact }),
     ...(ending && { ending })

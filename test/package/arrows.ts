@@ -112,6 +112,9 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'adapters/indexeddb/requests.ts',
     'store/api/',
     'store/operations/readable-values.ts',
+    // A model's check is the one binding that the engine calls.
+    'store/operations/write-check.ts',
+    'store/collections/write-effect.ts',
     'store/collections/json-codec.ts',
     'store/collections/data-types/data-types.ts',
     'store/collections/data-types/rebase.ts'

@@ -23,11 +23,12 @@ describe('the source as it is', () => {
 describe('the bindings', () => {
   const exported = readText('src/entry/public.ts')
 
-  test('import from the store only what users can, and one pure function', () => {
+  test('import from the store only what users can, one pure function, and the check of writes', () => {
     const names = sourceFiles('src/bindings').flatMap(file =>
       unexportedNames(readText(file), exported)
     )
-    expect(names).toEqual(['rebased'])
+    const ofCheck = ['areAllServersNew', 'changeOf', 'checkWrites', 'effectOf']
+    expect([...new Set(names)].sort()).toEqual([...ofCheck, 'rebased'])
   })
 
   test('a planted import of an inner name is found', () => {

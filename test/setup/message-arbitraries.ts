@@ -120,7 +120,13 @@ const replicaStatuses: readonly ReplicaStatus[] = [
   'max-keys',
   'not-owner'
 ]
-const putStatuses: readonly PutStatus[] = [...replicaStatuses, 'quorum', 'too-many-siblings']
+const putStatuses: readonly PutStatus[] = [
+  ...replicaStatuses,
+  'quorum',
+  'too-many-siblings',
+  'rejected',
+  'deferred'
+]
 const status = fc.constantFrom(...replicaStatuses)
 const peers = fc.uniqueArray(peer, { maxLength: 3 })
 const entry = fc.record({ key, record })
@@ -208,7 +214,8 @@ export const messagesByType: {
     siblings: fc.nat(),
     n: fc.nat({ max: 16 }),
     stamp: fc.nat(),
-    wallTime: fc.nat()
+    wallTime: fc.nat(),
+    reason: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined })
   }),
   replicate: fc.record({
     type: fc.constant('replicate'),

@@ -36,7 +36,9 @@ const reasons: { readonly [Code in ErrorCode]?: string } = {
 }
 
 /** For an end user. `what` is such as `'A file was not uploaded.'` */
-export function reasonFor(what: string, { code }: StoreError): string {
+export function reasonFor(what: string, { code, details }: StoreError): string {
+  if (code === 'ERR_REJECTED' && typeof details['reason'] === 'string')
+    return `${what} ${details['reason']}`
   return `${what} ${reasons[code] ?? 'Something has gone wrong.'}`
 }
 

@@ -38,7 +38,7 @@ export function startRules(
   { peer, key, uploads }: { readonly peer: Peer; readonly key: string; readonly uploads: string },
   options: AnyServerOptions
 ): Rules {
-  const { origins, onError, onErase } = options
+  const { origins, onError, onErase, model, teams: declared = model } = options
   const paths = {
     sessions: options.session?.path ?? sessionPath,
     files: options.files?.path ?? filesPath
@@ -50,8 +50,8 @@ export function startRules(
     // A result of another shape is left to the checks of the handlers.
     if (typeof who.user !== 'string') return who as HttpLogin
     const { user, grants = [] } = who
-    const isWanted = teamsOfRequest(request, paths.files)
-    return { ...who, grants: (await teams?.grantsOf(user, grants, isWanted)) ?? grants }
+    const ofFile = teamsOfFile(request, paths.files)
+    return { ...who, grants: (await teams?.grantsOf(user, grants, ofFile)) ?? grants }
   }
 
   const shared = { origins, onError }
@@ -67,14 +67,14 @@ export function startRules(
     ...options.files,
     ...shared,
     // A role that may delete an entry may delete its photo.
-    mayDelete: options.files?.mayDelete ?? (options.teams && 'writers'),
+    mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
     path: paths.files,
     storage: options.files?.storage ?? folderStorage(uploads),
     login: sessions.login
   })
   const teams =
-    options.teams &&
-    serveTeamsOn(host.namesUnder, peer, options.teams, { renew: sessions.renew, files, onError })
+    declared &&
+    serveTeamsOn(host.namesUnder, peer, declared, { renew: sessions.renew, files, onError })
   const users = serveUsersOn(host.namesUnder, peer, { sessions, files, teams, onErase, onError })
   try {
     // The actions come last, so that none is running if an option above is refused.
@@ -90,9 +90,9 @@ export function startRules(
 }
 
 /** A request for a file names its groups. So a photo costs the reads of one team, and not of all. */
-function teamsOfRequest({ url }: Request, filesAt: string): (team: string) => boolean {
-  const isForFile = new URL(url).pathname.startsWith(`${filesAt}/`)
+function teamsOfFile({ url }: Request, filesAt: string): ((team: string) => boolean) | undefined {
+  if (!new URL(url).pathname.startsWith(`${filesAt}/`)) return undefined
   // A copy names its source in the query, where a slash is escaped.
   const path = unfolded(url.replaceAll(/%2f/gi, '/'))
-  return team => !isForFile || path.includes(segmentOf(listOf('', team), 'group'))
+  return team => path.includes(segmentOf(listOf('', team), 'group'))
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { checkWrites } from '../../store/operations/write-check.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
 import type { TeamRules } from '../teams/rules.ts'
@@ -96,7 +97,11 @@ export class RunningServer {
   /** If the new rules are refused, the old ones go on. */
   replaceRules(options: AnyServerOptions): void {
     const { actions, teams, users } = this.#rules
-    this.#rules = startRules(this.#host, this.#store, options)
+    try {
+      this.#rules = startRules(this.#host, this.#store, options)
+    } finally {
+      checkWrites(this.#store.peer, this.#rules.teams?.judge)
+    }
     teams?.stop()
     users.stop()
     this.#earlierActions = Promise.allSettled([this.#earlierActions, actions?.stop()]).then(

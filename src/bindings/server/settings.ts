@@ -6,7 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { printable } from '../../support/escape.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { checkedRules } from '../teams/rules.ts'
+import { declaredRules } from '../teams/rules.ts'
 import type { AnyServerOptions } from './rules.ts'
 
 type Logger = NonNullable<PeerOptions['logger']>
@@ -35,6 +35,7 @@ const groups = {
 const others = [
   'cluster',
   'data',
+  'model',
   'teams',
   'origins',
   'key',
@@ -71,8 +72,8 @@ export function settingsOf(options: AnyServerOptions): Settings {
     startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
   }
+  declaredRules(reader)
   reader.finish()
-  if (options.teams !== undefined) checkedRules(options.teams)
   const { peer = {} } = options
   return {
     ...settings,

@@ -15,7 +15,7 @@ import type { ServeUsersOptions, UserServer } from '../users/types.ts'
 
 type Shared = 'login' | 'origins' | 'onError'
 type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants'] | undefined }
-/** An app without the option `teams` has none. */
+/** An app without the option `model` or `teams` has none. */
 type TeamsOf<Rules> = Rules extends TeamRules ? TeamServer<Rules> : undefined
 
 /** The options of `startServer`. */
@@ -30,7 +30,12 @@ export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined
    */
   readonly login: (request: Request, extra: Extra) => Login | Nobody | Promise<Login | Nobody>
   /**
-   * The result of `defineTeams`: the roles in a team, and the private and public collections.
+   * The result of `defineModel`. The server refuses each write of a page that does not fit it.
+   * @default none
+   */
+  readonly model?: Rules | undefined
+  /**
+   * In place of `model`, the result of `defineTeams`: roles without types, so no value is checked.
    * @default none: users have only the `grants` of `login`
    */
   readonly teams?: Rules | undefined
@@ -99,7 +104,7 @@ export interface AppServer<Extra = void, Rules extends TeamRules | undefined = u
   readonly peer: Peer
   /** Has `list`, `copy`, `delete` and `deleteGroup` for the files of the app. */
   readonly files: FilesHandler<Extra>
-  /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `teams`. */
+  /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `model` or `teams`. */
   readonly teams: TeamsOf<Rules>
   /** Has `erase`, which deletes a user's data, and locks her out. */
   readonly users: UserServer

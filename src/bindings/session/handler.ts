@@ -5,6 +5,7 @@
 import { StoreError } from '../../core/errors.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { areAllServersNew } from '../../store/operations/write-check.ts'
 import { grantsOfSender, senderOf } from '../../support/action-keys.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { mustBeUser } from '../../support/user-name.ts'
@@ -115,7 +116,9 @@ export function sessionHandlerOn<Extra>(
       const { user, limits } = who
       const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
       const signed = JSON.stringify([who.grants, limits])
-      const terms = { cluster: peer.cluster, peerId, grants, limits }
+      const isLabelled = who.grants.some(({ label }) => label !== undefined)
+      const fitsOlderPages = isLabelled && areAllServersNew(peer)
+      const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
       // Signing comes first, so that what is no peer id is never noted.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })
       // The ticket would be of no use without her key, but each `renew` of this user would end hers.

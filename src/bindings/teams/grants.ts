@@ -1,9 +1,10 @@
 /** The grants that follow from an app's rules and a user's memberships. */
 import { grantsMax } from '../../core/limits.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
+import type { Access } from './access.ts'
 import { generationPrefix, listOf, userGroup } from './ids.ts'
 import { teamLimits } from './limits.ts'
-import { accessesOfRole, type Access, type CheckedRules } from './rules.ts'
+import { sharedAccesses, unlimitedAccesses, type CheckedRules } from './rules.ts'
 import { teamListName, userListName } from './stored.ts'
 
 type Accesses = ReadonlyMap<string, Access>
@@ -19,13 +20,19 @@ export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
   return Math.max(Math.floor((grantsMax - others) / ofTeam) - 1, 0)
 }
 
+/** A user's roles in a team: that of her own list, and that of the team's. She may do what both allow. */
+export type HeldRoles = readonly [team: string, own: string, shown: string]
+
 export function grantsFor(
   rules: CheckedRules,
   user: string,
   generation: number | undefined,
-  teams: readonly (readonly [team: string, accesses: Accesses])[]
+  teams: readonly HeldRoles[],
+  isForFiles = false
 ): readonly TicketGrant[] {
-  const { itemsMax } = rules
+  const { itemsMax, founderRole, model } = rules
+  const narrowed = (accesses: Accesses, role?: string): Accesses =>
+    isForFiles ? unlimitedAccesses(rules, role, accesses) : accesses
   const granting = (accesses: Accesses, prefixOf: (name: string) => string): TicketGrant[] =>
     [...accesses].map(([name, access]) => ({
       prefix: prefixOf(name),
@@ -33,20 +40,34 @@ export function grantsFor(
       ...(access !== 'read' && { write: true, itemsMax }),
       ...(access === 'own' && { author: user })
     }))
-  const reading = (name: string, accesses: Accesses): Accesses =>
-    new Map([[name, 'read'], ...accesses])
-  const group = userGroup(user)
+  const ofUser = (name: string): string => `${name}:${userGroup(user)}`
   // It ends just before the colon of the ids, so it covers each team of the generation.
   const founded = (name: string): string =>
     listOf(name, generationPrefix(user, generation ?? 0)).slice(0, -1)
-  return [
-    ...granting(rules.public, name => name),
-    ...granting(reading(userListName, rules.private), name => `${name}:${group}`),
+  const groups = [
     ...(generation === undefined || rules.roles.size === 0
       ? []
-      : granting(reading(teamListName, accessesOfRole(rules, rules.founderRole)), founded)),
-    ...teams.flatMap(([team, accesses]) =>
-      granting(reading(teamListName, accesses), name => listOf(name, team))
+      : [[founded, founderRole, founderRole] as const]),
+    ...teams.map(
+      ([team, own, shown]) => [(name: string) => listOf(name, team), own, shown] as const
+    )
+  ]
+  const reading = (prefix: string, label: string): TicketGrant => ({
+    prefix,
+    read: true,
+    ...(model && { label })
+  })
+  // `../model/labels.ts` reads the labels. They come first and together, so that a ticket has a
+  // repeated role or author only once.
+  return [
+    reading(ofUser(userListName), `${model?.revision}/${user}`),
+    ...groups.map(([prefixOf, own, shown]) =>
+      reading(prefixOf(teamListName), own === shown ? own : `${own}/${shown}`)
+    ),
+    ...granting(narrowed(rules.public), name => name),
+    ...granting(rules.private, ofUser),
+    ...groups.flatMap(([prefixOf, own, shown]) =>
+      granting(narrowed(narrowed(sharedAccesses(rules, own, shown), own), shown), prefixOf)
     )
   ]
 }

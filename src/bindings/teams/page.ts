@@ -7,6 +7,7 @@ import { endingWith } from '../../support/stopping.ts'
 import { realSurroundings } from '../../support/surroundings.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
+import type { OpenModel, PageUser } from '../model/checked-model.ts'
 import { following } from '../parts/work.ts'
 import { teamsMaxOf } from './grants.ts'
 import { newTeamId } from './ids.ts'
@@ -15,7 +16,14 @@ import { proofOf } from './invitations.ts'
 import { errorOf, errorOfReason } from './refusals.ts'
 import { checkedRules, type CheckedRules, type TeamRules } from './rules.ts'
 import { aboutId, actionName, membersIn, teamListOf } from './stored.ts'
-import { canOutsideTeams, teamOf, type TeamFacts, type TeamParts } from './team.ts'
+import {
+  canInTeam,
+  canOutsideTeams,
+  questionOf,
+  teamOf,
+  type TeamFacts,
+  type TeamParts
+} from './team.ts'
 import { ticketedTeams, type Ticketed } from './ticketed-teams.ts'
 import type { MembersState, Team, Teams, TeamsState } from './types.ts'
 
@@ -48,6 +56,9 @@ export function teamsOf<Rules extends TeamRules>(session: TeamSession, rules: Ru
 class PageTeams implements Teams, TeamParts {
   readonly rules: CheckedRules
   readonly user: string
+  readonly opened: OpenModel | undefined
+  readonly mine: undefined
+  readonly everyone: undefined
   readonly #peer: Peer
   readonly #actions: Actions
   readonly #ticketed: Live<Ticketed>
@@ -60,6 +71,11 @@ class PageTeams implements Teams, TeamParts {
   constructor(peer: Peer, user: string, rules: CheckedRules) {
     this.rules = rules
     this.user = user
+    this.opened = rules.model?.open(peer)
+    if (this.opened !== undefined) this.opened.page = this.#pageUser()
+    // Their types follow from the model, which `teamsOf` knows.
+    this.mine = this.opened?.user(user) as undefined
+    this.everyone = this.opened?.everyone as undefined
     this.#peer = peer
     this.#actions = actionsOf(peer, user)
     this.#signal = endingWith(peer).signal
@@ -69,7 +85,8 @@ class PageTeams implements Teams, TeamParts {
 
   readonly live: Teams['live'] = () => this.#live
 
-  readonly can: Teams['can'] = (...question) => canOutsideTeams(this, ...question)
+  readonly can: Teams['can'] = (verb, collection, entry, field) =>
+    canOutsideTeams(this, collection, questionOf(verb, entry, field))
 
   readonly found: Teams['found'] = async name => {
     if (this.rules.roles.size === 0) throw errorOf('no roles declared')
@@ -104,6 +121,20 @@ class PageTeams implements Teams, TeamParts {
     const members = this.#members.get(team) ?? this.#liveMembers(team)
     this.#members.set(team, members)
     return members
+  }
+
+  #pageUser(): PageUser {
+    const teamWith = (id: string): Team | undefined =>
+      this.#read().teams.find(each => each.id === id)
+    return {
+      user: this.user,
+      roleIn: id => teamWith(id)?.role,
+      can: (id, collection, question) => {
+        if (id === undefined) return canOutsideTeams(this, collection, question)
+        const team = teamWith(id)
+        return team !== undefined && canInTeam(this, team, collection, question)
+      }
+    }
   }
 
   /** A removal need not wait for a video. The user's own uploads need her rights, so losing those does. */

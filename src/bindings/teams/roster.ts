@@ -10,7 +10,7 @@ import { utf8Bytes } from '../../support/text.ts'
 import { hashOf } from './ids.ts'
 import { teamLimits } from './limits.ts'
 import type { TeamRefusal } from './refusals.ts'
-import { accessesOfRole, rankOf, type CheckedRules } from './rules.ts'
+import { rankOf, unlimitedAccesses, type CheckedRules } from './rules.ts'
 import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
 
 export interface Roster {
@@ -182,7 +182,10 @@ export function heirOf(
   const admins = members.filter(([, role]) => rules.adminRoles.has(role))
   if (admins.length !== 1 || admins[0]?.[0] !== user) return undefined
   const trustOf = (role: string): number =>
-    [...accessesOfRole(rules, role).values()].reduce((sum, access) => sum + 1 + rankOf(access), 0)
+    [...unlimitedAccesses(rules, role).values()].reduce(
+      (sum, access) => sum + 1 + rankOf(access),
+      0
+    )
   const others = members.filter(([member]) => member !== user)
   return others.toSorted(([, a], [, b]) => trustOf(b) - trustOf(a))[0]?.[0]
 }

@@ -3,17 +3,16 @@ import { StoreError } from '../../core/errors.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { userOfId } from '../../support/own-id.ts'
 import { utf8Bytes } from '../../support/text.ts'
+import type { CheckedModel, Question } from '../model/checked-model.ts'
+import type { Access } from './access.ts'
 import { teamLimits } from './limits.ts'
 import { errorOf } from './refusals.ts'
 
 /**
- * What a user may do in a collection and its groups. `'read'`: see all entries. `'own'`: also add
- * entries, and change and delete those. `'write'`: also change and delete those of others.
+ * The access of one role to each collection. With `members: 'manage'` it is an admin's role. Only
+ * `defineModel` takes an object, with the limits of a role.
  */
-export type Access = 'read' | 'own' | 'write'
-
-/** The access of one role to each collection. With `members: 'manage'` it is an admin's role. */
-export type RoleRules = Readonly<Record<string, Access | 'manage'>>
+export type RoleRules = Readonly<Record<string, Access | 'manage' | object>>
 
 /** Who may do what in an app. A collection that it does not name is closed. */
 export interface TeamRules {
@@ -23,9 +22,9 @@ export interface TeamRules {
    */
   readonly roles?: Readonly<Record<string, RoleRules>> | undefined
   /** Collections in which each user has the group `userGroup(user)` alone. @default none */
-  readonly private?: Readonly<Record<string, 'read' | 'write'>> | undefined
+  readonly private?: Readonly<Record<string, 'read' | 'write' | object>> | undefined
   /** Collections that are open to all who are logged in. @default none */
-  readonly public?: Readonly<Record<string, Access>> | undefined
+  readonly public?: Readonly<Record<string, Access | object>> | undefined
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number | undefined
 }
@@ -41,9 +40,6 @@ export type TeamCollectionOf<Rules extends TeamRules> = Exclude<
   'members'
 >
 
-/** `'edit'` stands for changing and for deleting an entry. */
-export type Verb = 'read' | 'add' | 'edit'
-
 type Accesses = ReadonlyMap<string, Access>
 
 /** The declaration in maps, so that a role or a collection named `constructor` finds nothing. */
@@ -56,7 +52,12 @@ export interface CheckedRules {
   readonly private: Accesses
   readonly public: Accesses
   readonly itemsMax: number | undefined
+  /** Only for the result of `defineModel`. A limited role has the access `'write'` above. */
+  readonly model?: CheckedModel
 }
+
+/** Where a model has its checked rules. A bundle may have several copies of this file. */
+export const checkedKey: unique symbol = Symbol.for('dynamesh.model')
 
 const accesses: readonly Access[] = ['read', 'own', 'write']
 const noAccess: Accesses = new Map()
@@ -74,9 +75,22 @@ export function defineTeams<const Rules extends TeamRules>(rules: Rules): Rules 
 }
 
 export function checkedRules(rules: TeamRules): CheckedRules {
-  const known = checked.get(rules) ?? check(rules)
+  const ofModel = Reflect.get(Object(rules), checkedKey) as CheckedRules | undefined
+  const known = ofModel ?? checked.get(rules) ?? check(rules)
   checked.set(rules, known)
   return known
+}
+
+/** The option `model` or `teams` of a back end. Throws `ERR_OPTIONS` if it is not valid. */
+export function declaredRules(reader: OptionReader): TeamRules | undefined {
+  const [model, teams] = ['model', 'teams'].map(name => reader.get(name) as TeamRules | undefined)
+  if (model !== undefined && (teams !== undefined || !(checkedKey in Object(model))))
+    reader.problem(
+      'ERR_OPTIONS',
+      'model must be the result of defineModel, and takes the place of teams'
+    )
+  else if (teams !== undefined) checkedRules(teams)
+  return model ?? teams
 }
 
 function check(rules: TeamRules): CheckedRules {
@@ -123,7 +137,7 @@ function check(rules: TeamRules): CheckedRules {
 type Problem = (text: string) => void
 type Entries = readonly (readonly [string, unknown])[]
 
-function entriesOf(given: unknown, where: string, problem: Problem): Entries {
+export function entriesOf(given: unknown, where: string, problem: Problem): Entries {
   const isObject = typeof given === 'object' && given !== null && !Array.isArray(given)
   if (!isObject) problem(`${where} must be an object`)
   const entries = isObject ? Object.entries(given) : []
@@ -158,6 +172,28 @@ export function accessesOfRole({ roles }: CheckedRules, role: string | undefined
   return (role === undefined ? undefined : roles.get(role)) ?? noAccess
 }
 
+/**
+ * The same, but a limited role has only `'own'`. That is its right to files: Ben may attach a photo
+ * to a job whose notes he edits, and may not delete Ada's.
+ */
+export function unlimitedAccesses(
+  rules: CheckedRules,
+  role: string | undefined,
+  granted: Accesses = accessesOfRole(rules, role)
+): Accesses {
+  const isLimited = (name: string): boolean => {
+    const limits = rules.model?.collections.get(name)?.limits.get(role)
+    // Who may delete every entry may delete every file.
+    return limits !== undefined && (!limits.delete || limits.if !== undefined)
+  }
+  return new Map(
+    [...granted].map(([name, access]) => [
+      name,
+      access === 'write' && isLimited(name) ? 'own' : access
+    ])
+  )
+}
+
 /** What both roles allow. */
 export function sharedAccesses(rules: CheckedRules, first: string, second: string): Accesses {
   const other = accessesOfRole(rules, second)
@@ -172,20 +208,34 @@ export function sharedAccesses(rules: CheckedRules, first: string, second: strin
 export function losesAccess(rules: CheckedRules, before: string, after: string): boolean {
   const kept = accessesOfRole(rules, after)
   return [...accessesOfRole(rules, before)].some(
-    ([name, access]) => rankOf(kept.get(name)) < rankOf(access)
+    ([name, access]) =>
+      rankOf(kept.get(name)) < rankOf(access) ||
+      (before !== after && rules.model?.collections.get(name)?.limits.has(after) === true)
   )
 }
 
 export const rankOf = (access: Access | undefined): number =>
   access === undefined ? -1 : accesses.indexOf(access)
 
-/** What the servers answer to `user`, who has this access. Throws `ERR_OPTIONS` for another verb. */
-export function allows(access: Access | undefined, user: string, verb: Verb, id?: string): boolean {
+/**
+ * What the servers answer to `user`, who has this access and this role. Throws `ERR_OPTIONS` for
+ * another verb.
+ */
+export function allows(
+  { rules, user }: { readonly rules: CheckedRules; readonly user: string },
+  [access, role]: readonly [access: Access | undefined, role?: string],
+  collection: string,
+  question: Question
+): boolean {
+  const { verb, entry } = question
   if (verb === 'read') return access !== undefined
-  if (!['add', 'edit'].includes(verb))
-    throw new StoreError('ERR_OPTIONS', "can takes 'read', 'add', 'edit', or for a team 'manage'.")
-  if (access !== 'own') return access === 'write'
-  return id === undefined ? verb === 'add' : userOfId(id) === user
+  if (!['add', 'edit', 'delete'].includes(verb))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "can takes 'read', 'add', 'edit', 'delete', or for a team 'manage'."
+    )
+  if (access === 'own') return entry === undefined ? verb === 'add' : userOfId(entry.id) === user
+  return access === 'write' && rules.model?.allows(collection, user, role, question) !== false
 }
 
 export function mustBeRole({ roles }: CheckedRules, role: string): void {

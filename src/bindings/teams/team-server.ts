@@ -1,11 +1,14 @@
 /** The teams in a back end: the grants of a user, the back end's own calls, and erasing. */
 import { isStoreError } from '../../core/errors.ts'
+import type { Judge } from '../../core/write-check.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { checkWrites } from '../../store/operations/write-check.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { restoredAtMs } from '../../support/restore-mark.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { Refusal } from '../http/failures.ts'
+import { judgeOf } from '../model/server-check.ts'
 import { inviting, teamActions } from './action.ts'
 import { eraseDeletedTeams, type NamesUnder } from './erasing.ts'
 import { grantsFor, teamsMaxOf } from './grants.ts'
@@ -17,7 +20,7 @@ import { Memberships } from './memberships.ts'
 import { errorOf } from './refusals.ts'
 import { settleRestoredLinks } from './restored-links.ts'
 import type { Change } from './roster.ts'
-import { checkedRules, mustBeRole, sharedAccesses, type TeamRules } from './rules.ts'
+import { checkedRules, mustBeRole, type TeamRules } from './rules.ts'
 import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
 import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
@@ -25,12 +28,17 @@ import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 /** What `startServer` and `serveUsers` need beside the public calls. */
 export interface InnerTeamServer extends TeamServer {
   readonly memberships: Memberships
-  /** `isWanted` leaves out teams that a request is not about, and so saves their reads. */
+  /** The check of the model, if there is one. */
+  readonly judge: Judge | undefined
+  /**
+   * `ofFile` is given for the request for a file. It leaves out the teams that the request is not
+   * about, and so saves their reads.
+   */
   grantsOf(
     this: void,
     user: string,
     own?: readonly TicketGrant[],
-    isWanted?: (team: string) => boolean
+    ofFile?: (team: string) => boolean
   ): Promise<readonly TicketGrant[]>
 }
 
@@ -52,6 +60,8 @@ export function serveTeamsOn(
       print(thrown)
     }
   }
+  const judge = judgeOf(rules, options.onError && report)
+  if (judge !== undefined) checkWrites(peer, judge)
   void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
   void settleLeftChanges({ memberships, onError: report, signal: ending.signal })
   void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
@@ -65,9 +75,10 @@ export function serveTeamsOn(
   return {
     actions: teamActions(memberships),
     memberships,
+    judge,
     all: allTeamsOf(peer),
-    grantsOf: (user, own = [], isWanted = () => true) =>
-      grantsOf(memberships, user, own, isWanted).catch(unavailable),
+    grantsOf: (user, own = [], ofFile) =>
+      grantsOf(memberships, user, own, ofFile).catch(unavailable),
     // The team often comes from an action's input, and a rule should refuse that, and not fail.
     roleOf: async (team, user) => {
       mustBe.user(user)
@@ -134,7 +145,7 @@ async function grantsOf(
   memberships: Memberships,
   user: string,
   own: readonly TicketGrant[],
-  isWanted: (team: string) => boolean
+  ofFile: ((team: string) => boolean) | undefined
 ): Promise<readonly TicketGrant[]> {
   const { rules } = memberships
   const [rows, restoredMs] = await Promise.all([
@@ -145,7 +156,7 @@ async function grantsOf(
   const held = membershipsIn(rows).slice(0, teamsMaxOf(rules, own.length))
   const teams = await Promise.all(
     held
-      .filter(({ id }) => isWanted(id))
+      .filter(({ id }) => ofFile?.(id) !== false)
       .map(async ({ id, role }) => ({ id, role, shown: await memberships.roleOf(id, user) }))
   )
   const present = generationIn(rows)
@@ -162,10 +173,10 @@ async function grantsOf(
   const ended = hasLostOne ? Math.max(present, restored) : restored
   const generation =
     ended < present ? present : await memberships.endGeneration(user, ended).catch(unlessFull)
-  const accesses = teams.flatMap(({ id, role, shown }) =>
-    shown === undefined ? [] : [[id, sharedAccesses(rules, role, shown)] as const]
+  const heldRoles = teams.flatMap(({ id, role, shown }) =>
+    shown === undefined ? [] : [[id, role, shown] as const]
   )
-  return [...own, ...grantsFor(rules, user, generation, accesses)]
+  return [...own, ...grantsFor(rules, user, generation, heldRoles, ofFile !== undefined)]
 }
 
 /** A user must get into a full server to make room there. She founds no team offline meanwhile. */

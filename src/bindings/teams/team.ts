@@ -1,8 +1,10 @@
 /** The object for one team of a page's user. */
 import type { Live } from '../../support/live.ts'
+import type { OpenModel, Question } from '../model/checked-model.ts'
+import type { Verb } from './access.ts'
 import { lifetimeOf, type Input } from './inputs.ts'
 import { newInvitation } from './invitations.ts'
-import { accessesOfRole, allows, mustBeRole, type CheckedRules, type Verb } from './rules.ts'
+import { accessesOfRole, allows, mustBeRole, type CheckedRules } from './rules.ts'
 import type { MembersState, Team, TeamInfo } from './types.ts'
 
 export type TeamFacts = TeamInfo & Pick<Team, 'isNew' | 'isBeyondLimit'>
@@ -10,6 +12,8 @@ export type TeamFacts = TeamInfo & Pick<Team, 'isNew' | 'isBeyondLimit'>
 export interface TeamParts {
   readonly rules: CheckedRules
   readonly user: string
+  /** Only with a model, and once the session is open. */
+  readonly opened?: OpenModel | undefined
   /** Sends a change, and resolves when the page shows it. */
   ask(input: Input): Promise<void>
   members(team: string): Live<MembersState>
@@ -17,16 +21,13 @@ export interface TeamParts {
 
 export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
   const { rules, user } = parts
-  const { id: team, role: ownRole, isBeyondLimit } = facts
-  return {
+  const { id: team } = facts
+  const calls: Team = {
     ...facts,
-    can: (verb: Verb | 'manage', collection?: string, id?: string) => {
-      if (verb === 'manage') return rules.adminRoles.has(ownRole)
-      const access = isBeyondLimit
-        ? undefined
-        : accessesOfRole(rules, ownRole).get(collection ?? '')
-      return allows(access, user, verb, id)
-    },
+    can: (verb: Verb | 'manage', collection?: string, entry?: AskedEntry, field?: string) =>
+      verb === 'manage'
+        ? rules.adminRoles.has(facts.role)
+        : canInTeam(parts, facts, collection ?? '', questionOf(verb, entry, field)),
     members: () => parts.members(team),
     invite: async (role, options) => {
       mustBeRole(rules, role)
@@ -45,14 +46,39 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
     rename: name => parts.ask({ type: 'rename', team, name }),
     delete: () => parts.ask({ type: 'delete', team })
   }
+  // They are not enumerable, so a copy or the JSON of a team opens no collection.
+  const collections = parts.opened?.team(team) ?? {}
+  for (const name of Object.keys(collections))
+    Object.defineProperty(calls, name, { get: (): unknown => Reflect.get(collections, name) })
+  return calls
+}
+
+type AskedEntry = string | Question['entry']
+
+export function questionOf(verb: Verb, entry?: AskedEntry, field?: string): Question {
+  return {
+    verb,
+    entry: typeof entry === 'object' || entry === undefined ? entry : { id: entry },
+    field
+  }
+}
+
+export function canInTeam(
+  parts: Pick<TeamParts, 'rules' | 'user'>,
+  { role, isBeyondLimit }: TeamFacts,
+  collection: string,
+  question: Question
+): boolean {
+  const access = isBeyondLimit ? undefined : accessesOfRole(parts.rules, role).get(collection)
+  return allows(parts, [access, role], collection, question)
 }
 
 /** For a public collection, or the user's own group of a private one. */
 export function canOutsideTeams(
-  { rules, user }: Pick<TeamParts, 'rules' | 'user'>,
-  verb: Verb,
+  parts: Pick<TeamParts, 'rules' | 'user'>,
   collection: string,
-  id?: string
+  question: Question
 ): boolean {
-  return allows(rules.private.get(collection) ?? rules.public.get(collection), user, verb, id)
+  const access = parts.rules.private.get(collection) ?? parts.rules.public.get(collection)
+  return allows(parts, [access], collection, question)
 }

@@ -1,4 +1,5 @@
 /** An app's teams on a test cluster, with devices in place of pages. */
+import { StoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { until } from '../../support/live.ts'
@@ -9,17 +10,19 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions } from '../actions/types.ts'
 import type { NamesUnder } from './erasing.ts'
 import { teamsOf } from './page.ts'
-import type { TeamRules } from './rules.ts'
+import { declaredRules, type TeamRules } from './rules.ts'
 import { serveTeamsOn } from './team-server.ts'
 import type { Teams, TeamServer } from './types.ts'
 
 /** Options of `testApp`, as `startServer` takes them. */
 export interface TestAppOptions<Rules extends TeamRules, Definitions extends ActionDefinitions> {
-  /** The result of `defineTeams`. */
-  readonly teams: Rules
+  /** The result of `defineModel`. */
+  readonly model?: Rules | undefined
+  /** In place of `model`, the result of `defineTeams`. */
+  readonly teams?: Rules | undefined
   /** Gives the app's actions, by name. @default none */
   readonly actions?: ((peer: Peer, teams: TeamServer<NoInfer<Rules>>) => Definitions) | undefined
-  /** Gets each failure of an action. @default it is written to the console */
+  /** Gets each failure of an action, or of a function of the model. @default it is written to the console */
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
@@ -72,7 +75,15 @@ export async function testAppOn<Rules extends TeamRules, Definitions extends Act
   { namesUnder, testCluster }: { namesUnder: NamesUnder; testCluster: () => Promise<Cluster> },
   options: TestAppOptions<Rules, Definitions>
 ): Promise<TestApp<Rules, Definitions>> {
-  new OptionReader('testApp options', options, ['teams', 'actions', 'onError']).finish()
+  const reader = new OptionReader('testApp options', options, [
+    'model',
+    'teams',
+    'actions',
+    'onError'
+  ])
+  const rules = declaredRules(reader) as Rules | undefined
+  reader.finish()
+  if (rules === undefined) throw new StoreError('ERR_OPTIONS', 'testApp needs the option model.')
   const { onError } = options
   const cluster = await testCluster()
   const { server } = cluster
@@ -80,7 +91,7 @@ export async function testAppOn<Rules extends TeamRules, Definitions extends Act
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
   try {
-    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, options.teams, {
+    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, rules, {
       renew,
       onError
     })
@@ -95,10 +106,7 @@ export async function testAppOn<Rules extends TeamRules, Definitions extends Act
           grantsOf: () => teams.grantsOf(user)
         })
         devices.set(user, [...(devices.get(user) ?? []), peer])
-        const [own, actions] = [
-          teamsOf({ peer, user }, options.teams),
-          actionsOf<Definitions>(peer, user)
-        ]
+        const [own, actions] = [teamsOf({ peer, user }, rules), actionsOf<Definitions>(peer, user)]
         await until(own.live(), ({ isKnown }) => isKnown, endingWith(peer).signal)
         return { user, peer, teams: own, actions }
       },

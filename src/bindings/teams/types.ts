@@ -1,10 +1,12 @@
 /** The public types of teams, in a page and in a back end. */
 import type { StoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
-import type { Collection } from '../../store/api/collections.ts'
+import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
-import type { RoleOf, TeamCollectionOf, TeamRules, Verb } from './rules.ts'
+import type { PrivateCollections, PublicCollections, TeamCollections } from '../model/types.ts'
+import type { Verb } from './access.ts'
+import type { RoleOf, TeamCollectionOf, TeamRules } from './rules.ts'
 
 /** A team of a user, as plain JSON. */
 export interface TeamInfo<Rules extends TeamRules = TeamRules> {
@@ -85,12 +87,19 @@ export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rule
    */
   readonly isBeyondLimit: boolean
   /**
-   * Says whether the user may read a collection of the team, add an entry, or edit and delete the
-   * entry with this id. Without an id, `'edit'` asks about the entries of others.
+   * Says whether the user may read a collection of the team, add an entry, or edit or delete the
+   * entry with this id. Without an id, `'edit'` and `'delete'` ask about the entries of others. For
+   * the limits of a model, give the entry and a field, as to `can` of its collections.
    *
    * @example const mayEdit = team.can('edit', 'expenses', ownId('ada'))
    */
-  can(this: void, verb: Verb, collection: TeamCollectionOf<Rules>, id?: string): boolean
+  can(
+    this: void,
+    verb: Verb,
+    collection: TeamCollectionOf<Rules>,
+    id?: string | Entry<unknown>,
+    field?: string
+  ): boolean
   /**
    * Says whether the user is an admin, who may invite, change roles, remove, rename and delete.
    *
@@ -149,10 +158,26 @@ export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rule
   delete(this: void): Promise<void>
 }
 
+/** A team with the collections that a model gives it, such as `team.jobs`. */
+export type TeamOf<Rules extends TeamRules> = Team<Rules> & TeamCollections<Rules>
+
+/** A team that a server has rendered. It has its collections once the session is open. */
+export type EarlyTeamOf<Rules extends TeamRules> = Rules extends { readonly collections: object }
+  ? Team<Rules> & Partial<TeamCollections<Rules>>
+  : Team<Rules>
+
+/** The collections of a model that belong to no team. The rules of `defineTeams` give none. */
+export interface OwnCollections<Rules extends TeamRules = TeamRules> {
+  /** The user's private collections, such as `mine.drafts`. */
+  readonly mine: PrivateCollections<Rules>
+  /** The public collections, such as `everyone.prices`. */
+  readonly everyone: PublicCollections<Rules>
+}
+
 /** The teams of a user. */
-export interface TeamsState<Rules extends TeamRules = TeamRules> {
+export interface TeamsState<Rules extends TeamRules = TeamRules, Each = TeamOf<Rules>> {
   /** In the order in which the user has joined them. A team that has not changed stays the same object. */
-  readonly teams: readonly Team<Rules>[]
+  readonly teams: readonly Each[]
   /** False until the first read. Show "loading" then, not "no teams". */
   readonly isKnown: boolean
   /** True if the user can neither found nor join a further team. */
@@ -188,12 +213,14 @@ export interface TeamCalls<Rules extends TeamRules = TeamRules> {
     this: void,
     verb: Verb,
     collection: (keyof NonNullable<Rules['private']> | keyof NonNullable<Rules['public']>) & string,
-    id?: string
+    id?: string | Entry<unknown>,
+    field?: string
   ): boolean
 }
 
 /** What `teamsOf` returns. */
-export interface Teams<Rules extends TeamRules = TeamRules> extends TeamCalls<Rules> {
+export interface Teams<Rules extends TeamRules = TeamRules>
+  extends TeamCalls<Rules>, OwnCollections<Rules> {
   /**
    * Returns a live value of the user's teams.
    *

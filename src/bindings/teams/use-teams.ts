@@ -5,8 +5,16 @@ import { cell } from '../../support/live.ts'
 import { useLive } from '../react/use-live.ts'
 import { teamsOf, type TeamSession } from './page.ts'
 import { checkedRules, type TeamRules } from './rules.ts'
-import { canOutsideTeams, teamOf, type TeamParts } from './team.ts'
-import type { MembersState, Team, TeamCalls, TeamInfo, TeamsState } from './types.ts'
+import { canOutsideTeams, questionOf, teamOf, type TeamParts } from './team.ts'
+import type {
+  EarlyTeamOf,
+  MembersState,
+  OwnCollections,
+  Team,
+  TeamCalls,
+  TeamInfo,
+  TeamsState
+} from './types.ts'
 
 /** Options of `useTeams`. */
 export interface UseTeamsOptions<Rules extends TeamRules = TeamRules> {
@@ -27,15 +35,30 @@ const noSession = async (): Promise<never> => {
 
 /**
  * The teams of a session's user, with `found`, `join` and `can`. Without a session there are none,
- * and the calls reject.
+ * and the calls reject. With a model, each team has its collections.
  *
  * @example const { teams: all, found, join } = useTeams(session, rules)
  */
 export function useTeams<Rules extends TeamRules>(
   session: TeamSession | undefined,
+  rules: Rules
+): TeamsState<Rules> & TeamCalls<Rules> & Partial<OwnCollections<Rules>>
+/**
+ * With `initial`, teams are shown before the session is open. Their collections are `undefined`
+ * until then.
+ *
+ * @example const { teams: first } = useTeams(session, rules, { initial: { user: 'ada', teams: [] } })
+ */
+export function useTeams<Rules extends TeamRules>(
+  session: TeamSession | undefined,
+  rules: Rules,
+  options?: UseTeamsOptions<Rules>
+): TeamsState<Rules, EarlyTeamOf<Rules>> & TeamCalls<Rules> & Partial<OwnCollections<Rules>>
+export function useTeams<Rules extends TeamRules>(
+  session: TeamSession | undefined,
   rules: Rules,
   { initial }: UseTeamsOptions<Rules> = {}
-): TeamsState<Rules> & TeamCalls<Rules> {
+): TeamsState & TeamCalls & Partial<OwnCollections> {
   const teams = session && teamsOf<TeamRules>(session, rules)
   // Another user may have logged in since the page was rendered.
   const own = session === undefined || session.user === initial?.user ? initial : undefined
@@ -46,7 +69,8 @@ export function useTeams<Rules extends TeamRules>(
   const state = useLive<TeamsState>(teams?.live(), early)
   const { found, join, can } = teams ?? early
   const shown = state.isKnown || state.teams.length > 0 || !early.isKnown ? state : early
-  return { ...shown, found, join, can } as unknown as TeamsState<Rules> & TeamCalls<Rules>
+  const collections = teams && { mine: teams.mine, everyone: teams.everyone }
+  return { ...shown, found, join, can, ...collections }
 }
 
 /**
@@ -82,6 +106,7 @@ function beforeKnown(
     error: undefined,
     found: noSession,
     join: noSession,
-    can: (...question) => initial !== undefined && canOutsideTeams(parts, ...question)
+    can: (verb, collection, entry, field) =>
+      initial !== undefined && canOutsideTeams(parts, collection, questionOf(verb, entry, field))
   }
 }

@@ -27,6 +27,11 @@ export interface Grant {
   readonly exact?: true
   /** Then `write` counts only for the items that end in these bytes, such as `~ada`. */
   readonly ending?: Uint8Array
+  /**
+   * Only on a grant without `write`. It tells the application's check (`write-check.ts`) who the
+   * holder is. A server without a check takes no write under a ticket that has a label.
+   */
+  readonly label?: Uint8Array
 }
 
 export type Right = 'read' | 'write'
@@ -88,6 +93,10 @@ export function keepsReading(before: readonly Grant[], after: readonly Grant[]):
     )
 }
 
+export function hasLabels(grants: readonly Grant[]): boolean {
+  return indexOf(grants).hasLabels
+}
+
 export function isForRooms({ prefix }: Grant): boolean {
   return isRoomKey(prefix) || equalBytes(prefix, allRooms)
 }
@@ -141,6 +150,7 @@ interface Index {
    */
   readonly lengths: ReadonlySet<number>
   readonly boundsLists: boolean
+  readonly hasLabels: boolean
 }
 
 const indexes = new WeakMap<readonly Grant[], Index>()
@@ -160,7 +170,8 @@ function indexOf(grants: readonly Grant[]): Index {
     byPrefix,
     byKey,
     lengths: new Set(grants.map(({ prefix }) => prefix.length)),
-    boundsLists: grants.some(({ itemsMax }) => itemsMax !== undefined)
+    boundsLists: grants.some(({ itemsMax }) => itemsMax !== undefined),
+    hasLabels: grants.some(({ label }) => label !== undefined)
   }
   indexes.set(grants, index)
   return index

@@ -42,6 +42,11 @@ export interface TicketTerms {
   readonly issuedMs: number
   /** Those that the issuer has named. Release 817c4ac reads only tickets without any. */
   readonly limits?: Partial<Limits>
+  /**
+   * A server of 0.5.0 would pass over the labels of the grants, and take every write unchecked. It
+   * cannot read a ticket with this field, and neither can a page of 0.5.0.
+   */
+  readonly barsOlderPeers?: true
 }
 
 /** What a client may ask of each server. */
@@ -87,6 +92,7 @@ export const roles: readonly Role[] = ['replica', 'client', 'operator']
 const GRANTS = 2
 const SIGNATURES = 5
 const FIRST_LIMIT = 6
+const BARS_OLDER_PEERS = 9
 const signatureBytesMax = 512
 
 /** The terms of a ticket that a peer issues to itself from the secret. */
@@ -118,7 +124,7 @@ export function issueTicket(
   writeTerms(out, terms)
   for (const issuer of issuers.slice(0, clusterKeysMax))
     out.bytes(SIGNATURES, issuer.sign(signed), true)
-  writeLimits(out, terms)
+  writeLaterTerms(out, terms)
   return out.finish()
 }
 
@@ -179,19 +185,21 @@ function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8A
   out.string(2, cluster)
   out.string(3, peer)
   out.message(4, nested => writeTerms(nested, terms))
-  writeLimits(out, terms)
+  writeLaterTerms(out, terms)
   return out.finish()
 }
 
-function writeLimits(out: Writer, { limits }: TicketTerms): void {
+/** The terms whose fields follow the signatures. */
+function writeLaterTerms(out: Writer, { limits, barsOlderPeers }: TicketTerms): void {
   for (const [index, name] of limitNames.entries())
     out.uint(FIRST_LIMIT + index, limits?.[name] ?? 0)
+  out.bool(BARS_OLDER_PEERS, barsOlderPeers === true)
 }
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
   out.uint(1, roles.indexOf(role) + 1)
   let lastEnding: Uint8Array = new Uint8Array()
-  for (const { prefix, read, write, itemsMax = 0, exact = false, ending } of grants)
+  for (const { prefix, read, write, itemsMax = 0, exact = false, label, ending = label } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
       nested.bool(2, write)
@@ -201,6 +209,7 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
       nested.bool(5, exact)
       if (ending === undefined) return
       // They refuse this one too. It is empty for a repetition, so a long name takes its room once.
+      // A label has the same field, which 0.5.0 ignores in a grant without `write`.
       nested.bytes(6, equalBytes(ending, lastEnding) ? new Uint8Array() : ending, true)
       lastEnding = ending
     })
@@ -216,6 +225,7 @@ export function readTicket(bytes: Uint8Array): {
   let role = 0
   let expiresMs = 0
   let issuedMs = 0
+  let barsOlderPeers = false
   const limits: Partial<Record<keyof Limits, number>> = {}
   const grants: Grant[] = []
   let lastEnding: Uint8Array | undefined
@@ -229,13 +239,14 @@ export function readTicket(bytes: Uint8Array): {
     if (field === 1) role = reader.uint(roles.length)
     else if (field === GRANTS) {
       const grant = readGrant(reader.message(2 * keyBytesMax + 24), lastEnding)
-      lastEnding = grant.ending ?? lastEnding
+      lastEnding = grant.ending ?? grant.label ?? lastEnding
       append(grants, grant, grantsMax)
     } else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
     else if (field === SIGNATURES)
       append(signatures, reader.bytes(signatureBytesMax), clusterKeysMax)
     else if (limit !== undefined) limits[limit] = reader.uint()
+    else if (field === BARS_OLDER_PEERS) barsOlderPeers = reader.bool()
     else reader.unknown(field)
   }
   const named = roles[role - 1]
@@ -248,7 +259,8 @@ export function readTicket(bytes: Uint8Array): {
       grants,
       expiresMs,
       issuedMs,
-      ...(Object.keys(limits).length > 0 && { limits })
+      ...(Object.keys(limits).length > 0 && { limits }),
+      ...(barsOlderPeers && { barsOlderPeers })
     },
     signatures
   }
@@ -274,7 +286,7 @@ function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
     write,
     ...(itemsMax > 0 && { itemsMax }),
     ...(exact && { exact }),
-    ...(ending && { ending })
+    ...(ending && (write ? { ending } : { label: ending }))
   }
 }
 

@@ -13,6 +13,7 @@ import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
 import {
   grantsKey,
   grantsList,
+  hasLabels,
   itemsMaxOf,
   type Grant,
   type Right
@@ -28,6 +29,7 @@ import {
   type Admittance,
   type TicketTerms
 } from '../../core/members/ticket.ts'
+import type { WriteCheck } from '../../core/write-check.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -74,6 +76,7 @@ export interface GateParts {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
+  readonly writeCheck: WriteCheck
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
   readonly member:
@@ -213,8 +216,12 @@ export class Gate extends Machine<GateParts> {
     return this.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
   }
 
+  /** A handoff would pass the application's check by, and devices send their writes as puts. */
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
-    return this.isMember(peer) || isOwnWrite(peer, this.#grantsOf(peer), entry)
+    if (this.isMember(peer)) return true
+    const grants = this.#grantsOf(peer)
+    if (this.parts.writeCheck.judge !== undefined || hasLabels(grants)) return false
+    return isOwnWrite(peer, grants, entry)
   }
 
   /** The bound on the list in which this peer writes an item, if it has one. */

@@ -35,6 +35,7 @@ import {
   maximalSiblings,
   mergeRecords,
   valueBytes,
+  type NewWrite,
   type Seen,
   type StoredRecord,
   type SupersededWrite,
@@ -247,7 +248,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     held: LocalRow | undefined,
     write: PutCall,
     listener: MintListener
-  ): RowChange | 'wait' | Limit {
+  ): RowChange | 'wait' | Limit | 'rejected' {
     const graves = this.parts.graves.of(write.key)
     if (graves === 'wait') return graves
     const row = this.#unearthed(held, write, graves)
@@ -278,14 +279,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       value === undefined ? withTombstones(write.seen, record) : write.seen,
       write.series
     )
-    const delta = deltaOf(record, seen, {
-      dot,
-      request,
-      wallTime,
-      clusterMs,
-      value,
-      ...expiring(write.expiresAtMs)
-    })
+    const written = { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) }
+    const delta = deltaOf(record, seen, written)
+    if (listener.admits?.(record, delta, written) === false) return 'rejected'
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
@@ -436,7 +432,16 @@ interface WriteListener {
   fail(failure: ReplicaFailure): void
 }
 
+/** False if the write, which is `delta` as a record, must not be merged into `copy`. */
+export type Admits = (
+  copy: StoredRecord,
+  delta: WholeRecord,
+  written: NewWrite<Uint8Array>
+) => boolean
+
 export interface MintListener extends WriteListener {
+  readonly admits?: Admits | undefined
+  refused(why: Limit | 'rejected'): void
   /** The dot is decided. Returns the effects that wait until it is durable. */
   minted(write: MintedWrite): readonly Effect[]
 }

@@ -1,6 +1,7 @@
 /** The gets and ranges of this peer's callers that have not ended. */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { listeningGetsMax } from '../../core/limits.ts'
+import type { CallOutcome, GetOutcome } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey, partitionOfList } from '../partition/routing.ts'
 import { GetCoordinator, type GetCall } from './get-coordinator.ts'
@@ -11,6 +12,15 @@ export class OpenReads extends Machine<ReadParts> {
   readonly byCall: InFlightMap<number, GetCoordinator | RangeCoordinator> = new InFlightMap()
   /** Calls that were answered and wait for the remaining replies, oldest first. */
   readonly #listening = new Set<number>()
+  /** The gets that the protocol makes for itself. Their numbers are below those of the callers. */
+  readonly #own = new Map<number, (outcome: GetOutcome) => void>()
+  #lastOwn = 0
+
+  /** A get whose outcome goes to `done`, and not to a caller. */
+  get(asked: GetCall, done: (outcome: GetOutcome) => void): void {
+    this.#own.set(--this.#lastOwn, done)
+    this.start(this.#lastOwn, asked)
+  }
 
   /** The outcome comes as a `settle` effect with the number of the call. */
   start(call: number, asked: GetCall | RangeCall): void {
@@ -35,7 +45,10 @@ export class OpenReads extends Machine<ReadParts> {
       this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
   }
 
-  answered(call: number): void {
+  answered(call: number, outcome: CallOutcome): void {
+    const done = this.#own.get(call)
+    if (this.#own.delete(call)) done?.(outcome as GetOutcome)
+    else this.io.emit({ kind: 'settle', call, outcome })
     if (this.#listening.add(call).size <= listeningGetsMax) return
     const [oldest = call] = this.#listening
     this.byCall.get(oldest)?.finish()

@@ -26,7 +26,7 @@ import { Machine } from '../machine/io.ts'
 import { spawn } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { firstReachable, partitionOfKey, waits } from '../partition/routing.ts'
-import type { MintedWrite, ReplicaOperations } from '../replica/replica-operation.ts'
+import type { Admits, MintedWrite, ReplicaOperations } from '../replica/replica-operation.ts'
 import type { MessageOf, PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
@@ -87,7 +87,7 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
    * needs another quorum, it runs by itself: it finds the same dot, and counts its own
    * acknowledgements.
    */
-  start(from: PeerId, put: PutCall, done: (answer: PutAnswer) => void): void {
+  start(from: PeerId, put: PutCall, done: (answer: PutAnswer) => void, admits?: Admits): void {
     const ring = this.parts.routing.ring()
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
@@ -108,7 +108,7 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     this.lastMs = coordination.startedClusterMs
     this.open.set(coordination.id, coordination)
     this.#byName.set(name, coordination)
-    coordination.start()
+    coordination.start(admits)
   }
 
   ended(coordination: Coordination, name: string): void {
@@ -163,13 +163,14 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     return this.tally.pending.includes(this.parts.routing.self)
   }
 
-  start(): void {
+  start(admits: Admits | undefined): void {
     const { routing, hints, operations, coordinator } = this.parts
     const { key } = this.#put
     const { ownHints } = this.#plan
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     operations.mint(this.#from, this.#put, {
+      admits,
       takesHints: record =>
         this.firstOwners.includes(routing.self) ||
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
@@ -415,7 +416,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       acknowledged,
       hinted,
       siblings,
-      n: this.firstOwners.length
+      n: this.firstOwners.length,
+      reason: undefined
     }
     const { self } = this.parts.routing
     // An answer to a caller here cannot get lost, and an owner's record detects a retry.

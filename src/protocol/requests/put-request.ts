@@ -13,7 +13,7 @@ import type { Affinity } from './affinity.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
-import type { PutCall, PutStatus } from '../wire/messages.ts'
+import type { PutCall } from '../wire/messages.ts'
 import { turnsSince, type WireVersions } from '../wire/versions.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
@@ -47,7 +47,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #forwards: Forward[] = []
   readonly #timer = new Timer(this.io, () => this.#wake())
   /** The latest refusal. The caller gets it when nobody is left to ask. */
-  #refusal: PutStatus = 'quorum'
+  #refusal: Pick<PutAnswer, 'status' | 'reason'> = { status: 'quorum', reason: undefined }
   /** A coordinator vanished without an answer, or replicated before its own disk failed. */
   #isLost = false
   /**
@@ -176,7 +176,11 @@ export class PutRequest extends Machine<PutRequestParts> {
   #exhausted(): void {
     if (this.#forwards.length > 0) return this.#timer.at(this.#deadlineMs)
     const waitUntilMs = Math.min(this.#deadlineMs, this.#startedMs + waits.replyMs)
-    if (this.nowMs >= waitUntilMs || this.#refusal !== 'quorum' || this.#doubted !== undefined)
+    if (
+      this.nowMs >= waitUntilMs ||
+      this.#refusal.status !== 'quorum' ||
+      this.#doubted !== undefined
+    )
       return this.#fail()
     this.#tried.clear()
     this.#timer.at(waitUntilMs)
@@ -224,15 +228,16 @@ export class PutRequest extends Machine<PutRequestParts> {
   }
 
   #answered(from: PeerId, answer: PutAnswer): void {
-    const { status } = answer
+    const { status, reason } = answer
     if (status === 'ok') return this.#settle(from, answer, true)
     this.#isLost ||= status === 'quorum' || answer.dot !== undefined
     // Another owner may not have the list's latest items yet, and would take one too many.
-    if (status === 'list-full') this.#doubted = { from, answer }
+    // A coordinator that rejects a write has asked the other owners itself.
+    if (status === 'list-full' || status === 'rejected') this.#doubted = { from, answer }
     if (this.#doubted !== undefined) return this.#fail()
     if (status === 'quorum' || status === 'too-many-siblings') return this.#doubt(from, answer)
-    const isOverloadedAgain = status === 'overloaded' && this.#refusal === 'overloaded'
-    this.#refusal = status
+    const isOverloadedAgain = status === 'overloaded' && this.#refusal.status === 'overloaded'
+    this.#refusal = { status, reason }
     // Asking every peer of an overloaded cluster would keep it overloaded.
     if (isOverloadedAgain && this.#state === 'waiting') this.#exhausted()
     else this.#next()
@@ -255,7 +260,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #fail(): void {
     this.#settle(
       this.#doubted?.from,
-      this.#doubted?.answer ?? { ...nothingWritten, status: this.#refusal },
+      this.#doubted?.answer ?? { ...nothingWritten, ...this.#refusal },
       this.#isUncertain
     )
   }
@@ -263,7 +268,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   #settle(coordinator: PeerId | undefined, answer: PutAnswer, mayHaveHappened: boolean): void {
     const { routing } = this.parts
     const { request, key } = this.put
-    const { status, dot, stamp, wallTime, acknowledged, hinted, siblings } = answer
+    const { status, dot, stamp, wallTime, acknowledged, hinted, siblings, reason } = answer
     this.end()
     // The coordinator counted by its own ring, which may differ from this peer's.
     const n = answer.n > 0 ? answer.n : ownersOf(routing, key).length
@@ -272,6 +277,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     const outcome: PutOutcome = {
       kind: 'put',
       status,
+      reason,
       mayHaveHappened,
       dot,
       stamp,

@@ -37,7 +37,7 @@ export interface ReadParts extends RequestParts {
   readonly equivocations: Equivocations
   readonly reads: {
     again(call: number): void
-    answered(call: number): void
+    answered(call: number, outcome: CallOutcome): void
     ended(call: number): void
   }
 }
@@ -313,12 +313,8 @@ export abstract class QuorumRead<
       'a read succeeded with fewer replies than R'
     )
     this.isSettled = true
-    this.io.emit({
-      kind: 'settle',
-      call: this.#call,
-      outcome: this.outcome({ status, replied: [...this.#standings.keys()], r, n })
-    })
-    this.parts.reads.answered(this.#call)
+    const replied = [...this.#standings.keys()]
+    this.parts.reads.answered(this.#call, this.outcome({ status, replied, r, n }))
   }
 }
 

@@ -5,6 +5,7 @@
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
+import type { Grant } from '../../core/members/grants.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { isAtHand, isWhole, siblingsFrom, withValues } from '../../core/versions/record-values.ts'
@@ -22,12 +23,13 @@ import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
 import type { MessageOf, ReplicaStatus } from '../wire/messages.ts'
 import { nothingWritten, refusalOf } from '../wire/refusals.ts'
+import { CheckedPuts, type CheckedPutsParts } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
-import { acknowledgement, type PutAnswer, type PutCoordinatorParts } from './put-coordinator.ts'
+import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
 import { PutTurns } from './put-turns.ts'
 
-export interface ReplicaServerParts extends PutCoordinatorParts, PutRequestParts {
+export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
   readonly replica: Replica
   readonly values: ValueReader
   readonly gaps: Gaps
@@ -39,6 +41,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** Forwards that were taken up, by sender and id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
   readonly #turns = new PutTurns(this.parts)
+  readonly #checked = new CheckedPuts(this.parts)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
     const { routing, replica, gaps, admission, values } = this.parts
@@ -114,26 +117,34 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     this.#forwards.set(name, true)
     const reply = (answer: PutAnswer): void =>
       this.io.send(from, { type: 'put-result', id: put.id, ...answer })
-    if (put.turn === undefined && put.after.length === 0) return this.#start(from, put, reply)
+    // A client may have disconnected by the time that its put has its turn.
+    const grants = this.parts.gate.clients.get(from)?.terms.grants
+    if (put.turn === undefined && put.after.length === 0)
+      return this.#start(from, grants, put, reply)
     this.#turns.inTurn(from, put, reply, (due, answered) =>
       // This peer may have begun to doubt its copies while the put waited.
       this.parts.routing.isClosed()
         ? answered({ ...nothingWritten, status: 'not-owner' })
-        : this.#start(from, due, answered)
+        : this.#start(from, grants, due, answered)
     )
   }
 
   /** A value for a list whose size is bounded needs a place there first. */
-  #start(from: PeerId, put: MessageOf<'forward-put'>, reply: (answer: PutAnswer) => void): void {
-    const { routing, replica, coordinator, gate, listSizes } = this.parts
+  #start(
+    from: PeerId,
+    grants: readonly Grant[] | undefined,
+    put: MessageOf<'forward-put'>,
+    reply: (answer: PutAnswer) => void
+  ): void {
+    const { routing, replica, gate, listSizes } = this.parts
     if (!routing.ring().isMember(routing.self))
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
-    if (itemsMax === undefined) return coordinator.start(from, put, reply)
+    if (itemsMax === undefined) return this.#checked.start(from, grants, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), place => {
       if (typeof place === 'string') return reply({ ...nothingWritten, status: place })
-      coordinator.start(from, put, answer => {
+      this.#checked.start(from, grants, put, answer => {
         place.release()
         reply(answer)
       })

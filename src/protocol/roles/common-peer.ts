@@ -13,6 +13,7 @@ import type { MemberStatus } from '../../core/members/member-status.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Ring } from '../../core/ring/ring.ts'
+import type { WriteCheck } from '../../core/write-check.ts'
 import { Absence, type AbsenceParts } from '../absence/absence.ts'
 import { Cutoffs, type CutoffsOptions } from '../access/cutoffs.ts'
 import { Gate, type GateParts } from '../access/gate.ts'
@@ -84,6 +85,8 @@ export interface RingPeerOptions
   readonly keysMax?: number
   /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
   readonly isSpareKey?: (key: Uint8Array) => boolean
+  /** @default it has no judge */
+  readonly writeCheck?: WriteCheck
   /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
   readonly partBytesMax?: number
   /** Age at which a tombstone that all owners hold is reaped. */
@@ -134,6 +137,7 @@ export abstract class CommonPeer implements Routing {
   readonly partBytesMax: number
   /** The simulator lowers it, so that a flood reaches it cheaply. */
   heldSiblingsMax: number = heldSiblingsMax
+  readonly writeCheck: WriteCheck
   readonly witness: Witness
   readonly equivocations: Equivocations
   readonly gate: Gate
@@ -165,6 +169,7 @@ export abstract class CommonPeer implements Routing {
     this.io = new Io(options.random.fork('tokens').uint32())
     this.fixedRows = options.fixedRows ?? []
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
+    this.writeCheck = options.writeCheck ?? { judge: undefined }
     this.witness = new Witness(this)
     this.equivocations = new Equivocations(this)
     this.gate = new Gate(this, options)

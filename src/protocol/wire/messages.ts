@@ -22,6 +22,7 @@ import {
   rangeBoundBytesMax,
   rangeRowsMax,
   reapBatchMax,
+  reasonLengthMax,
   replicasMax,
   seriesMax,
   turnsBeforeMax,
@@ -79,7 +80,7 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import { turnsSince } from './versions.ts'
+import { turnsSince, verdictsSince } from './versions.ts'
 
 const replicaStatuses = [
   'ok',
@@ -91,7 +92,14 @@ const replicaStatuses = [
   'not-owner',
   'forbidden'
 ] as const
-const putStatuses = [...replicaStatuses, 'quorum', 'too-many-siblings', 'list-full'] as const
+const putStatuses = [
+  ...replicaStatuses,
+  'quorum',
+  'too-many-siblings',
+  'list-full',
+  'rejected',
+  'deferred'
+] as const
 
 const visitStatuses = [...replicaStatuses, 'read-only'] as const
 
@@ -343,7 +351,9 @@ export const messages = {
      */
     stamp: uint(8),
     /** Hybrid time of the write; 0 for a retry of a write that was already made. */
-    wallTime: uint(9)
+    wallTime: uint(9),
+    /** Why the application's check has rejected or deferred the write, in UTF-8. */
+    reason: { ...optionalBytes(10, 3 * reasonLengthMax), since: verdictsSince }
   }),
   /**
    * A record to merge, and to acknowledge once durable. A large value that the receiver forwarded

@@ -9,7 +9,8 @@ export const nothingWritten = {
   acknowledged: [],
   hinted: [],
   siblings: 0,
-  n: 0
+  n: 0,
+  reason: undefined
 } as const
 export const nothingInspected = {
   keys: [],

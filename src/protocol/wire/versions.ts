@@ -14,13 +14,16 @@
 import type { PeerId } from '../../core/identifiers.ts'
 
 /** Oldest and newest version that this code speaks. 0.2.0 speaks 1 and 2, and 0.3.0 only 2. */
-export const protocolVersions = { min: 2, max: 3 } as const
+export const protocolVersions = { min: 2, max: 4 } as const
 
 /** The version from which a coordinator keeps the order of puts that name their turns. */
 export const turnsSince = 3
 
 /** The version from which a client reads the members in a server's hello. */
 export const helloMembersSince = 3
+
+/** The version from which a coordinator may check a write, and answers with its verdict. */
+export const verdictsSince = 4
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {

@@ -308,6 +308,7 @@ function unanswered(request: RequestId, context: Seen): PutAnswer {
   return {
     kind: 'put',
     status: 'crashed',
+    reason: undefined,
     mayHaveHappened: true,
     dot: undefined,
     stamp: 0,

@@ -3,6 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import { sha256 } from '../../core/bytes/hash.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../core/limits.ts'
+import { hasLabels } from '../../core/members/grants.ts'
 import { issueTicket, roles, ticketBytesMax } from '../../core/members/ticket.ts'
 import type { Identity } from '../../ports/identity.ts'
 import { grantOf, limitsIn } from '../../support/grant-input.ts'
@@ -25,7 +26,8 @@ export function issuedTicket(
     'role',
     'grants',
     'limits',
-    'lifetimeMs'
+    'lifetimeMs',
+    'fitsOlderPages'
   ])
   const need = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -57,11 +59,14 @@ export function issuedTicket(
     1000,
     isClient ? clientTicketMsMax : 2 ** 42
   )
+  const fitsOlderPages = reader.boolean('fitsOlderPages', false)
   reader.finish()
+  const checked = Array.from(grants as unknown[], grantOf)
   const issuedMs = Math.floor(wallMs)
   const terms = {
     role,
-    grants: Array.from(grants as unknown[], grantOf),
+    grants: checked,
+    ...(hasLabels(checked) && !fitsOlderPages && { barsOlderPeers: true as const }),
     limits: limitsIn(reader.get('limits')),
     issuedMs,
     expiresMs: lifetimeMs === undefined ? 0 : issuedMs + lifetimeMs

@@ -43,6 +43,12 @@ export interface TicketGrant {
    * @default only the servers' `keysMax`
    */
   readonly itemsMax?: number | undefined
+  /**
+   * Names the user or her role to the servers that check a model. `grantsOf` sets it, so pass its
+   * grants on in their order. A server without the model takes no write under such a ticket.
+   * @default none
+   */
+  readonly label?: string | undefined
 }
 
 /**
@@ -86,6 +92,12 @@ export interface TicketOptions {
    * @default an hour for a client, no expiry for others
    */
   readonly lifetimeMs?: number | undefined
+  /**
+   * Peers of 0.5.0 refuse a ticket whose grants have a `label`, because such a server checks no
+   * write. True lets them read it, for pages of 0.5.0. Set it only while all servers are newer.
+   * @default false
+   */
+  readonly fitsOlderPages?: boolean | undefined
 }
 
 /** The ticket that a peer holds. */

@@ -39,6 +39,22 @@ export interface Encrypted<Inner> {
   readonly wrap: unknown
 }
 
+/** A write as the option `check` of a collection gets it. */
+export interface EntryWrite {
+  readonly list: string
+  /** It is empty for `clear`. */
+  readonly id: string
+  /** What the write replaces, or `undefined` if the device does not know that. */
+  readonly siblings: readonly SiblingInfo[] | undefined
+  /** The bytes to be stored, or `undefined` for a delete. */
+  readonly value: Uint8Array | undefined
+  /** The option of the call. */
+  readonly expiresAt: number | undefined
+}
+
+/** Throws to refuse a write. */
+export type EntryCheck = (write: EntryWrite) => void
+
 /** A collection whose values merge by themselves. */
 export interface DataTypeCollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
@@ -57,12 +73,19 @@ export interface DataTypeCollectionOptions<Value> {
    * type, the read fails with `ERR_VALUE_MALFORMED` and the field's name.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
+  /**
+   * Is called before a write is shown or stored, and the call fails with what it throws. The
+   * collections of a model have one. If it refuses a `put` over an entry, it is asked again with
+   * only the fields that differ.
+   * @default none
+   */
+  readonly check?: EntryCheck | undefined
 }
 
 /** A collection with your own encoding and merge. */
 export interface CodecCollectionOptions<Value> extends Pick<
   DataTypeCollectionOptions<Value>,
-  'schema'
+  'schema' | 'check'
 > {
   /** Turns your values into bytes and back, e.g. `json()`. */
   readonly codec: Codec<Value> | Encrypted<Codec<Value>>

@@ -64,7 +64,7 @@ export interface UnsentWrite extends OutboxWrite {
  */
 export interface RefusedWrite extends OutboxWrite {
   /**
-   * Why it was refused: `ERR_FORBIDDEN`, `ERR_LIST_FULL`, `ERR_MAX_KEYS` or
+   * Why it was refused: `ERR_FORBIDDEN`, `ERR_REJECTED`, `ERR_LIST_FULL`, `ERR_MAX_KEYS` or
    * `ERR_TOO_MANY_SIBLINGS`. Its `outcome` is `'indeterminate'` if an earlier attempt got no reply,
    * and so may be stored.
    */

@@ -194,7 +194,7 @@ class CollectedBatch {
     [id, given, options]: readonly unknown[]
   ): void {
     const entry = entryKey(list, id)
-    const format = formats(id as string)
+    const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
       const writer = this.#parts.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
@@ -213,7 +213,7 @@ class CollectedBatch {
         const bytes = encode === undefined ? copies.encode(given) : encode(given)
         const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
         const valueAfter: Step['valueAfter'] = stored
-          ? constant(stored)
+          ? constant(stored, format.check, context === undefined)
           : siblings => bytesOf(siblings, copies.decode(bytes))
         // A data type can store a value in fewer bytes than its JSON has. `writeAt` counts those.
         this.#copiedBytes += stored?.length ?? bytes.length / 2
@@ -245,6 +245,7 @@ class CollectedBatch {
         const valueAfter: Step['valueAfter'] = siblings => {
           const error = format.sealed === undefined ? undefined : format.read(siblings).error
           if (error?.code === 'ERR_DECRYPTION') throw error
+          format.check?.(siblings)
           return undefined
         }
         const { noteDelete } = format
@@ -307,8 +308,15 @@ class CollectedBatch {
 }
 
 /** A function that is made here keeps no other copy of the value alive. */
-function constant(value: Uint8Array): Step['valueAfter'] {
-  return () => value
+function constant(
+  value: Uint8Array,
+  check?: Format<unknown>['check'],
+  isRead = false
+): Step['valueAfter'] {
+  return siblings => {
+    check?.(isRead ? siblings : undefined, value)
+    return value
+  }
 }
 
 /** Among thousands of writes, an error must say which one it is about. */

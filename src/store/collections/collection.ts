@@ -12,7 +12,8 @@ import type {
   Collection,
   CollectionOptions,
   DataTypeCollection,
-  DataTypeCollectionOptions
+  DataTypeCollectionOptions,
+  EntryCheck
 } from '../api/collections.ts'
 import type {
   DeleteResult,
@@ -28,6 +29,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
+import { checkedFormat } from './checked-format.ts'
 import type { Clearings } from './clearing.ts'
 import {
   checkedId,
@@ -95,9 +97,30 @@ export class Collections {
     return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
-  #formats<Value>(list: string, codec: unknown, inner: Formats<Value>): Formats<Value> {
-    return id =>
-      isEncrypted(codec) ? codec.wrap(inner(id), this.#parts, [list, checkedId(id)]) : inner(id)
+  #formats<Value>(
+    list: string,
+    { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
+    inner: Formats<Value>
+  ): Formats<Value> {
+    return (id, expiresAt) => {
+      const format = isEncrypted(codec)
+        ? codec.wrap(inner(id), this.#parts, [list, checkedId(id)])
+        : inner(id)
+      return check === undefined ? format : checkedFormat(format, check, { list, id, expiresAt })
+    }
+  }
+
+  /** Asks the check about a write whose bytes do not depend on the entry. */
+  #check(key: Key, { check }: Format<unknown>, value?: Uint8Array): void {
+    const { editor } = this.#parts
+    if (check !== undefined) editor.preparing(key, () => check(editor.siblingsShown(key), value))
+  }
+
+  #clearOf(list: string, formats: Formats<unknown>): Collection<unknown>['clear'] {
+    return async options => {
+      formats('').check?.(undefined)
+      return this.#parts.clearings.clearCollection(list, group => groupOf(list, group), options)
+    }
   }
 
   #keyToWrite(list: string, id: string): Key {
@@ -108,10 +131,10 @@ export class Collections {
     list: string,
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
-    const { editor, clearings } = this.#parts
+    const { editor } = this.#parts
     const { needsDots } = plain(given.of)
     const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
-    const formats = this.#formats(list, given.of, id =>
+    const formats = this.#formats(list, given, id =>
       dataTypeFormat(given, metNewer, needsDots ? this.#counts.of(list, id) : undefined)
     )
     return {
@@ -119,12 +142,12 @@ export class Collections {
       ...(isEncrypted(given.of) && { isEncrypted: true }),
       type: plain(given.of),
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
+      clear: this.#clearOf(list, formats),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
-        return editor.write(key, formats(id), change, {
+        return editor.write(key, formats(id, options?.expiresAt), change, {
           ...options,
           expiresAt: options?.expiresAt ?? Infinity
         })
@@ -132,7 +155,10 @@ export class Collections {
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
         const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
-        if (!isEncrypted(given.of)) return editor.delete(key, ofEntry, options)
+        // A check needs the entry. If that is not shown, the delete reads it first.
+        const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
+        if (isChecked) this.#check(key, ofEntry)
+        if (isChecked && !isEncrypted(given.of)) return editor.delete(key, ofEntry, options)
         const staying: Expected['staying'] = shown => {
           ofEntry.noteDelete?.(shown)
           return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
@@ -145,23 +171,29 @@ export class Collections {
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random, editor, clearings } = this.#parts
+    const { peer, random, editor } = this.#parts
     const format = codecFormat(given)
-    const formats = this.#formats(list, given.codec, () => format)
+    const formats = this.#formats(list, given, () => format)
     const encode = (value: unknown): Uint8Array =>
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
       ...collectionReads(this.#parts, list, formats),
       ...(isEncrypted(given.codec) && { isEncrypted: true }),
       in: group => this.#ofCodec(groupOf(list, group), given),
-      clear: options => clearings.clearCollection(list, group => groupOf(list, group), options),
+      clear: this.#clearOf(list, formats),
       put: async (id, context, value, options) => {
-        const [key, { sealed }] = [this.#keyToWrite(list, id), formats(id)]
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id, options?.expiresAt)]
+        const { sealed } = ofEntry
         const bytes = editor.preparing(key, () => encode(value))
-        const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> =>
-          editor.showing(key, { staying: stayingBeside(context), value: stored }, options, () =>
-            peer.put(key, context, stored, named)
+        const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
+          this.#check(key, ofEntry, stored)
+          return editor.showing(
+            key,
+            { staying: stayingBeside(context), value: stored },
+            options,
+            () => peer.put(key, context, stored, named)
           )
+        }
         if (sealed === undefined) return put(bytes, options)
         editor.preparing(key, () => usableContext(context))
         const requestId = (options?.requestId ??
@@ -172,13 +204,14 @@ export class Collections {
       delete: async (id, context, options) => {
         const key = this.#keyToWrite(list, id)
         editor.preparing(key, () => usableContext(context))
+        this.#check(key, formats(id))
         const staying = options?.force === true ? () => [] : stayingBeside(context)
         return editor.showing(key, { staying }, options, () => peer.delete(key, context, options))
       }
     }
   }
 
-  /** A forced delete that is refused if a value does not open. */
+  /** A forced delete that is refused if a value does not open, or by the check. */
   async #deleteOpened(
     key: Key,
     format: Format<unknown>,
@@ -190,6 +223,7 @@ export class Collections {
       const { error } = format.read(siblings)
       if (error?.code === 'ERR_DECRYPTION') throw error
       if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
+      format.check?.(siblings)
       format.noteDelete?.(siblings)
       return undefined
     }
@@ -220,7 +254,13 @@ export class Collections {
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(list, this.#keyToWrite(list, id), formats(id), change, options)
+      this.#update(
+        list,
+        this.#keyToWrite(list, id),
+        formats(id, options?.expiresAt),
+        change,
+        options
+      )
     this.#writings.set(update, { list, formats, ...(encode && { encode }) })
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
@@ -374,7 +414,8 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
     'schema',
     'codec',
     'merge',
-    'checkMerge'
+    'checkMerge',
+    'check'
   ])
   const need = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -396,6 +437,7 @@ function checkOptions<Options extends object>(name: unknown, options: Options): 
       reader.check('schema', () => '~standard' in Object(reader.get('schema'))) === true,
     'schema must be a Standard Schema'
   )
+  need(lacks('check') || typeof reader.get('check') === 'function', 'check must be a function')
   if (lacks('of')) {
     const merge = reader.get('merge')
     need(

@@ -235,6 +235,12 @@ export class Editor {
     return this.#actors.writer(key, this.#nowMs, isPut, name)
   }
 
+  /** What this tab shows of an entry, if it shows a value. */
+  siblingsShown(key: Key): Siblings | undefined {
+    const siblings = this.#edits.shown(keyBytes(key))?.siblings
+    return siblings !== undefined && hasValue(siblings) ? siblings : undefined
+  }
+
   /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
   preparing<Value>(key: Key, prepare: () => Value): Value {
     return preparing(this.#link, key, prepare)

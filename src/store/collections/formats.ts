@@ -74,6 +74,8 @@ export interface Format<Value> {
    * changed them in place.
    */
   readonly statesChanges?: true
+  /** The collection's option, for a write whose bytes `write` does not make. */
+  readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt?: Uint8Array) => Uint8Array
 }
@@ -84,8 +86,11 @@ export interface Sealer {
   readonly random: Random
 }
 
-/** The format of each entry of a list. Encryption binds it to the entry's id. */
-export type Formats<Value> = (id: string) => Format<Value>
+/**
+ * The format of each entry of a list. Encryption binds it to the entry's id. A write adds its
+ * option `expiresAt`, for the check.
+ */
+export type Formats<Value> = (id: string, expiresAt?: number) => Format<Value>
 
 export interface Wrapper<Inner> extends Encrypted<Inner> {
   readonly wrap: <Value>(

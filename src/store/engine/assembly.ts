@@ -84,6 +84,7 @@ export function createRingPeer(
     entryPeers: entryPeersOf(options.join),
     keysMax,
     isSpareKey: isKeyOfRights,
+    writeCheck: options.writeCheck,
     neighboursMax: platform.defaults.neighboursMax ?? membersMax,
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,

@@ -38,7 +38,13 @@ function newerGrantOf(
   { by, message }: Refusal,
   ownTicket: Uint8Array | undefined
 ): string | undefined {
-  const grants = by === 'other' ? (termsOf(ownTicket)?.grants ?? []) : []
+  const terms = by === 'other' ? termsOf(ownTicket) : undefined
+  const grants = terms?.grants ?? []
+  if (/field [69] is unknown/.test(message) && terms?.barsOlderPeers === true)
+    return (
+      "is of dynamesh 0.5.0 or earlier, which cannot check writes against the app's model. " +
+      'Upgrade that peer, and start it with --model.'
+    )
   if (message.includes('field 6 is unknown') && grants.some(({ ending }) => ending))
     return (
       "is of dynamesh 0.4.0 or earlier, which cannot read the grant with an author in this peer's " +

@@ -20,6 +20,7 @@ import {
 } from '../../core/limits.ts'
 import { bareToken, withoutExactMark } from '../../core/text/pasted-text.ts'
 import { nameDoubt } from '../../core/text/stray-text.ts'
+import type { WriteCheck } from '../../core/write-check.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage } from '../../ports/storage.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
@@ -65,6 +66,8 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
+  /** It is here so that it lasts through all runs of the peer (`operations/write-check.ts`). */
+  readonly writeCheck: WriteCheck
   /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
   readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
 }
@@ -170,6 +173,7 @@ export function checkPeerOptions(
       Number.MAX_SAFE_INTEGER
     ),
     logger: loggerOption(reader),
+    writeCheck: { judge: undefined },
     written: {
       secrets: [reader.get('secret') ?? []].flat() as string[],
       zone: reader.get('zone') as string | undefined

@@ -59,7 +59,9 @@ const fields = {
   clusterMs: uint(16),
   echo: nested(17, 'Dot', writeDot, readDot),
   isUnreadRepetition: bool(18),
-  series: list(hex<RequestId>(19, identifierBytes.request))
+  series: list(hex<RequestId>(19, identifierBytes.request)),
+  /** Only in the row of a write that a model has rejected, which no earlier release stores. */
+  words: optionalBytes(20, frameBytesMax)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** Rows are encoded one at a time and then copied, so small ones share a buffer. */
@@ -115,6 +117,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     stage: isStoredStage(state.stage) ? state.stage : 'waiting',
     mayBeStoredElsewhere,
     reason,
+    words: state.stage === 'refused' ? state.words : undefined,
     dot: receipt,
     stampOrPlace,
     wallTimeOrBatch,
@@ -155,7 +158,7 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
     // The write is accepted, because its caller has gone with the run that stored it.
     const waiting = new Waiting(true)
     waiting.echo = row.echo
-    return reason === undefined ? waiting : new Refused(reason, waiting)
+    return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
   }
   if (dot === undefined || isProvisional(dot)) return undefined
   const receipt = new Receipt(dot, row.stampOrPlace, row.wallTimeOrBatch)

@@ -33,7 +33,13 @@ export function isStoredStage(stage: Stage): stage is StoredStage {
 }
 
 /** The answers of owners that trying again does not change. */
-export const refusalReasons = ['forbidden', 'max-keys', 'too-many-siblings', 'list-full'] as const
+export const refusalReasons = [
+  'forbidden',
+  'max-keys',
+  'too-many-siblings',
+  'list-full',
+  'rejected'
+] as const
 export type RefusalReason = (typeof refusalReasons)[number]
 
 /** The entry has just been made, and is not in the outbox yet. */
@@ -115,8 +121,11 @@ export class Refused {
   readonly reason: RefusalReason
   /** The state that the entry had, and to which a retry takes it back. */
   readonly before: Waiting
+  /** What the application's check has said of a `rejected` write, in UTF-8. */
+  readonly words: Uint8Array | undefined
 
-  constructor(reason: RefusalReason, before: Waiting) {
+  constructor(reason: RefusalReason, before: Waiting, words?: Uint8Array) {
+    this.words = words
     this.reason = reason
     this.before = before
   }

@@ -4,6 +4,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
+import { putError } from '../requests/results.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { asWithdrawn, Refused, Waiting, type RefusalReason } from './entry-state.ts'
@@ -16,6 +17,7 @@ export class FailedWrites {
   readonly #parts: SenderParts
   readonly #steps: OutboxSteps
   readonly #entries: Entries
+  #lastDeferral = ''
 
   constructor(parts: SenderParts, steps: OutboxSteps) {
     this.#parts = parts
@@ -34,15 +36,25 @@ export class FailedWrites {
       entry.isAcceptedAndWaiting ||
       this.#steps.isEnding() ||
       this.#entries.builtOn(entry).length > 0
-    if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
+    if (outcome?.status === 'deferred') this.#tellOfDeferral(outcome)
+    else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
       return this.#withdraw(entry, outcome)
-    if (isOwnersAnswer)
+    else if (isOwnersAnswer)
       this.#parts.options.logger.warn(
         'the owners cannot take a write at the moment; it is tried again',
         { status: outcome.status }
       )
     if (outcome?.status === 'full') this.#steps.actions.metFullServer(entry)
     for (const each of this.#entries.of(entry.name)) this.#steps.callers.attemptFailed(each)
+  }
+
+  /** Each attempt of each write gets the same answer, and the app needs it once. */
+  #tellOfDeferral(outcome: PutOutcome): void {
+    const { code, message } = putError(outcome)
+    if (message === this.#lastDeferral) return
+    this.#lastDeferral = message
+    this.#parts.options.logger.warn(message)
+    this.#parts.events.emit('error', { code, message, outcome: 'indeterminate' })
   }
 
   /**
@@ -61,7 +73,7 @@ export class FailedWrites {
     const failure = outcome ?? unsentOutcome(this.#parts, entry, reason)
     if (next === undefined && !state.isAccepted) return this.#withdraw(entry, failure)
     if (next?.isReplaceable === true && entry.isReplaceable) this.#steps.replace(entry, next)
-    else this.#keepAsRefused(entry, new Refused(reason, state), failure)
+    else this.#keepAsRefused(entry, new Refused(reason, state, failure.reason?.slice()), failure)
     for (const each of later) this.refused(each, reason, outcome)
     this.refuseDeletesOf(entry)
   }
@@ -71,7 +83,11 @@ export class FailedWrites {
     if (state.stage !== 'refused' || value === undefined) return
     for (const each of [...this.#entries.at.waiting.ofBatch(batch).deletes])
       // A put that the owners have lost is sent again, and its deletes may have left by then.
-      if (!each.mayBeStoredElsewhere) this.refused(each, state.reason, undefined)
+      if (!each.mayBeStoredElsewhere)
+        this.refused(each, state.reason, {
+          ...unsentOutcome(this.#parts, each, state.reason),
+          reason: state.words
+        })
   }
 
   #keepAsRefused(entry: OutboxEntry, state: Refused, failure: PutOutcome): void {
@@ -83,7 +99,7 @@ export class FailedWrites {
     for (const { request, resolve } of callers)
       resolve({ ...failure, request, mayHaveHappened: true })
     const { events, options, metrics } = this.#parts
-    const error = refusalError(entry, state.reason)
+    const error = refusalError(entry, state)
     metrics.count('outbox.refused')
     options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
       code: error.code

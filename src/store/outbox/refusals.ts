@@ -11,7 +11,7 @@ import { live, type Live } from '../../support/live.ts'
 import { textOf } from '../../support/text.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
-import type { RefusalReason } from './entry-state.ts'
+import type { RefusalReason, Refused } from './entry-state.ts'
 import { namedKey } from '../../support/key-names.ts'
 
 /** A `StoreError` as plain data. */
@@ -23,7 +23,7 @@ interface PlainError {
 
 interface Refusal extends OutboxWrite {
   readonly error: PlainError
-  readonly requestId: string
+  readonly details: { readonly requestId: string; readonly reason?: string | undefined }
 }
 
 /** What has changed among the refused writes. With `isFirst`, `added` has them all. */
@@ -51,6 +51,10 @@ const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, me
     'The list has as many items as the ticket allows (itemsMax). The write is kept: ' +
       'call retry() when the list has room, or discard() to give it up.'
   ],
+  rejected: [
+    'ERR_REJECTED',
+    'The write is kept: call retry() when that has changed, or discard() to give it up.'
+  ],
   'too-many-siblings': [
     'ERR_TOO_MANY_SIBLINGS',
     'The key has as many concurrent values as it may. The write is kept: ' +
@@ -65,10 +69,11 @@ export function idOf({ request, number }: OutboxEntry): string {
 
 export function refusalError(
   { key, mayBeStoredElsewhere }: OutboxEntry,
-  reason: RefusalReason
+  { reason, words }: Refused
 ): PlainError {
   const [code, why] = reasons[reason]
-  const message = `The write to ${namedKey(key)} was not accepted. ${why}`
+  const said = words === undefined ? '' : `${textOf(words)} `
+  const message = `The write to ${namedKey(key)} was not accepted. ${said}${why}`
   return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
 
@@ -123,7 +128,8 @@ export function tooManyUnsentSiblings(): StoreError {
 function refusalOf(entry: OutboxEntry): readonly Refusal[] {
   const { state, request } = entry
   if (state.stage !== 'refused') return []
-  return [{ ...described(entry), error: refusalError(entry, state.reason), requestId: request }]
+  const details = { requestId: request, ...(state.words && { reason: textOf(state.words) }) }
+  return [{ ...described(entry), error: refusalError(entry, state), details }]
 }
 
 function described(entry: OutboxEntry): OutboxWrite {
@@ -155,11 +161,11 @@ export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly R
   let show: ((writes: readonly RefusedWrite[]) => void) | undefined
   const writeOf = ({
     error: { code, message, outcome },
-    requestId,
+    details,
     ...write
   }: Refusal): RefusedWrite => ({
     ...write,
-    error: new StoreError(code, message, { outcome, details: { requestId } }),
+    error: new StoreError(code, message, { outcome, details }),
     retry: () => decide(write.id, 'retry'),
     discard: () => decide(write.id, 'discard')
   })

@@ -7,7 +7,7 @@ import {
   maximalSiblings,
   seenOf,
   type Seen,
-  type Sibling,
+  type NewWrite,
   type WholeRecord
 } from '../../core/versions/record.ts'
 import { isBeginning } from '../../core/versions/overdue.ts'
@@ -30,8 +30,8 @@ export function siblingInfos(
   return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
 }
 
-function siblingInfo(
-  { dot, request, value, wallTime, expiresAtMs }: Sibling<Uint8Array>,
+export function siblingInfo(
+  { dot, request, value, wallTime, expiresAtMs }: NewWrite<Uint8Array>,
   view: Writers,
   toText: typeof textOf
 ): SiblingInfo {

@@ -4,6 +4,7 @@ import { formatDot } from '../../core/versions/dot.ts'
 import { StoreError, type ErrorCode } from '../../core/errors.ts'
 import { heldSiblingsMax, readBytesMax, recordBytesMax, siblingsMax } from '../../core/limits.ts'
 import type { GetOutcome, PutOutcome } from '../../protocol/machine/effect.ts'
+import { textOf } from '../../support/text.ts'
 import type { GetResult, PutResult } from '../api/requests.ts'
 import { type SealedContext, withContext } from './read-results.ts'
 
@@ -148,6 +149,8 @@ export const PUT_ERRORS: {
     'ERR_FORBIDDEN',
     'The ticket that the owners know of this peer has no grant to write this key.'
   ],
+  rejected: ['ERR_REJECTED', 'The server has refused this write.'],
+  deferred: ['ERR_DEFERRED', 'No server takes this write yet.'],
   full: [
     'ERR_QUOTA',
     'No reachable peer has room for this write. ' +
@@ -194,15 +197,18 @@ export function putError(
 ): StoreError {
   const { status, mayHaveHappened, acknowledged, w, request, dot } = outcome
   const [code, message] = PUT_ERRORS[status === 'ok' ? 'quorum' : status]
+  const reason = outcome.reason && textOf(outcome.reason)
   const details = {
     acknowledged: [...acknowledged],
     acked: acknowledged.length,
     needed: w,
     requestId: request,
     dot: dot === undefined ? undefined : formatDot(dot),
+    ...(reason !== undefined && { reason }),
     ...extra
   }
-  return new StoreError(code, message === '' ? quorumMessage(outcome, isLeaving) : message, {
+  const said = reason === undefined ? message : `${message} ${reason}`
+  return new StoreError(code, message === '' ? quorumMessage(outcome, isLeaving) : said, {
     outcome: mayHaveHappened ? 'indeterminate' : 'none',
     details
   })

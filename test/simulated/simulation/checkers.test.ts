@@ -34,6 +34,7 @@ function acknowledgement(acknowledged: readonly PeerId[], w: number): PutAnswer 
   return {
     kind: 'put',
     status: 'ok',
+    reason: undefined,
     mayHaveHappened: true,
     dot,
     stamp: 1,

@@ -99,7 +99,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     siblings: 2,
     n: 3,
     stamp: 5,
-    wallTime: 7
+    wallTime: 7,
+    reason: Uint8Array.of(78, 111)
   },
   replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada], isOwn: true },
   replicated: { type: 'replicated', id: 2, status: 'overloaded' },

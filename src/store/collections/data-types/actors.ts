@@ -110,7 +110,7 @@ export class Actors {
   ): Writer {
     const entry = JSON.stringify(key)
     const nowMs = Math.floor(wallMs)
-    const device = toBase64Url(sha256(utf8(this.#peer.peerId))).slice(0, 6)
+    const device = deviceOf(this.#peer.peerId)
     /** Where the actor of this edit stood before it. */
     let from: ActorState | undefined
     const nextDot: Writer['nextDot'] = (seen, traceOf) => {
@@ -165,6 +165,11 @@ export class Actors {
       noteSuccess
     }
   }
+}
+
+/** How the names of a device's actors begin. */
+export function deviceOf(peerId: string): string {
+  return toBase64Url(sha256(utf8(peerId))).slice(0, 6)
 }
 
 function isStillUsable(

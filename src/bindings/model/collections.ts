@@ -1,0 +1,118 @@
+/** The collections of a model on one peer. Each checks a write at its call, as the server will. */
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import { StoreError } from '../../core/errors.ts'
+import type { Collection, CollectionOptions, EntryCheck } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { listOf, teamOfName, userGroup } from '../teams/ids.ts'
+import { checkedRules, type TeamRules } from '../teams/rules.ts'
+import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
+import { breachOf, judgedWrite, misfitOf } from './judge.ts'
+import type { Asking, ModelCollections } from './types.ts'
+
+type Keys = Parameters<NonNullable<CheckedCollection['encrypted']>>[1]
+
+/** A user has fewer teams. A back end meets any number, and opens a forgotten one again. */
+const groupsMax = 1024
+
+/**
+ * Returns the typed collections of a model, for a back end or for any code that has a peer. In a
+ * page they are those of `useTeams`. Throws `ERR_OPTIONS`.
+ *
+ * @example const { jobs: ofOffice } = collectionsOf(peer, model).team('office')
+ */
+export function collectionsOf<Rules extends TeamRules & { readonly collections: object }>(
+  peer: Peer,
+  model: Rules
+): ModelCollections<Rules> {
+  const checked = checkedRules(model).model
+  if (checked === undefined || typeof (Object(peer) as Partial<Peer>).collection !== 'function')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'collectionsOf needs a peer, and the result of defineModel.'
+    )
+  return checked.open(peer) as unknown as ModelCollections<Rules>
+}
+
+export function openModel(collections: CheckedModel['collections'], peer: Peer): OpenModel {
+  const groups = new RecentMap<string, object>(groupsMax)
+
+  /** A page with 100 teams opens only the collections that it shows. */
+  function groupOf(scope: CheckedCollection['scope'], group?: string): object {
+    const known = groups.get(`${scope}:${group}`)
+    if (known !== undefined) return known
+    const all = {}
+    for (const collection of collections.values()) {
+      if (collection.scope !== scope) continue
+      let opened: object | undefined
+      const get = (): object => (opened ??= open(collection, group))
+      Object.defineProperty(all, collection.name, { get, enumerable: true })
+    }
+    groups.set(`${scope}:${group}`, all)
+    return all
+  }
+
+  function open(collection: CheckedCollection, group: string | undefined): object {
+    const { name, scope, options, schema, encrypted } = collection
+    const team = scope === 'team' ? group : undefined
+    const can: Asking<unknown>['can'] = (verb, entry, field) =>
+      model.page?.can(team, name, { verb, entry, field }) ?? true
+    if (options === undefined)
+      return { list: group === undefined ? name : listOf(name, group), can }
+    const openWith = (more: CollectionOptions<unknown>): object => {
+      const check = checkOf(collection)
+      const whole: Collection<unknown> = peer.collection(name, { ...options, ...more, check })
+      return Object.assign(group === undefined ? whole : whole.in(group), { can })
+    }
+    // An entry of a data type is shown although it breaks the schema, so that a user can mend it. A
+    // codec has nothing but the schema to say what its values are.
+    if (encrypted === undefined) return openWith(options.of === undefined ? { schema } : {})
+    const [option, inner] = options.of ? ['of', options.of] : ['codec', options.codec]
+    return (keys: Keys) => openWith({ [option]: encrypted(inner as never, keys) })
+  }
+
+  function checkOf(collection: CheckedCollection): EntryCheck {
+    return ({ list, id, siblings, value, expiresAt }) => {
+      const written = unsent(value)
+      const setsExpiry = Number.isFinite(expiresAt)
+      const change = { before: siblings ?? [], after: [written], written }
+      const write = judgedWrite({ ...change, collection, id, peerId: peer.peerId, setsExpiry })
+      const { page } = model
+      const role = collection.scope === 'team' ? page?.roleIn(teamOfName(list) ?? '') : undefined
+      const limits = page && collection.limits.get(role)
+      // A put of a codec names what it replaces by a context, so only the server can tell an edit.
+      const isKnown = siblings !== undefined || value === undefined
+      const reason =
+        misfitOf(write) ??
+        (limits && isKnown ? breachOf(write, limits, { user: page.user, role }) : undefined)
+      if (reason === undefined) return
+      throw new StoreError('ERR_REJECTED', `Nothing was written to ${collection.name}. ${reason}`, {
+        details: { reason }
+      })
+    }
+  }
+
+  const model: OpenModel = {
+    page: undefined,
+    team: id => {
+      if (typeof id === 'string') return groupOf('team', id)
+      throw new StoreError('ERR_OPTIONS', 'team needs the id of a team, as a text.')
+    },
+    user: user => groupOf('private', userGroup(user)),
+    everyone: groupOf('public')
+  }
+  return model
+}
+
+function unsent(value: Uint8Array | undefined): SiblingInfo {
+  const unknown = { text: undefined, writer: undefined, expiresAt: undefined }
+  return {
+    ...unknown,
+    value,
+    writerReplica: '',
+    wallTimeMs: 0,
+    hybridTime: 0,
+    requestId: '',
+    dot: ''
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Whether a write fits its collection and its writer's role. A page asks at the call, and the
+ * server asks again. Each function gives a reason for the user, or `undefined` if the write may go.
+ * They throw what the app's own functions throw.
+ */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { DataType } from '../../store/api/data-types.ts'
+import { effectOf } from '../../store/collections/write-effect.ts'
+import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
+import { isSameData } from '../../support/same-data.ts'
+import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
+import { defaultsOf, hasField, objectionOf, type Who } from './limits.ts'
+
+export interface JudgedWrite extends EntryChange {
+  readonly collection: CheckedCollection
+  readonly id: string
+  readonly peerId: string
+  /** True if the entry would expire, and earlier than it did. */
+  readonly setsExpiry: boolean
+  /** `undefined` where the bytes say nothing: for encrypted entries and shared text. */
+  readonly effect: WriteEffect | undefined
+}
+
+export function judgedWrite(write: Omit<JudgedWrite, 'effect'>): JudgedWrite {
+  const { options, encrypted } = write.collection
+  return { ...write, effect: options && !encrypted ? effectOf(options, write) : undefined }
+}
+
+const named = (path: readonly string[]): string =>
+  path.length === 0 ? 'The value' : `The field ${path.join('.').slice(0, 80)}`
+
+/** Why only a later model can judge the write. A page of the next deploy may have made it. */
+export function noveltyOf({ collection, written, effect }: JudgedWrite): string | undefined {
+  if (written.value === undefined || effect?.isReadable() !== true) return undefined
+  const version = collection.options?.version ?? 1
+  if (effect.version() > version)
+    return `The entry has version ${effect.version()}, and the server's model has ${version}.`
+  // An older page still writes the fields that the model has dropped.
+  if (effect.version() < version) return undefined
+  const unknown = effect.misfits().find(({ isUnknown }) => isUnknown)
+  return unknown && `${named(unknown.path)} is not in the server's model.`
+}
+
+/** An entry that is malformed already may stay so in the fields that a write leaves alone. */
+export function misfitOf({ collection, before, written, effect }: JudgedWrite): string | undefined {
+  const { bytesMax, schema } = collection
+  if (written.value === undefined) return undefined
+  if (effect?.isReadable() === false) return 'The value is not of the type of its collection.'
+  const bytes = effect?.bytesBeyond(bytesMax) ?? written.value.length
+  if (bytes > bytesMax && before.every(({ value }) => (value?.length ?? 0) < bytes))
+    return `The entry would have ${bytes} bytes, and may have ${bytesMax}.`
+  if (effect === undefined) return undefined
+  const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)
+  if (misfit !== undefined) return `${named(misfit.path)} does not fit its type.`
+  const issues = issuesIn(schema, effect.after())
+  if (issues.length === 0) return undefined
+  const was = effect.before()
+  const earlier = new Set(
+    (was === undefined ? [] : issuesIn(schema, was)).map(({ path }) => path[0])
+  )
+  const issue = issues.find(
+    ({ path: [field] }) =>
+      field === undefined || !earlier.has(field) || differsIn(field, was, effect.after())
+  )
+  return (
+    issue && (issue.path.length === 0 ? issue.message : `${named(issue.path)}: ${issue.message}`)
+  )
+}
+
+function issuesIn(
+  schema: StandardSchemaV1 | undefined,
+  value: unknown
+): readonly { readonly path: readonly string[]; readonly message: string }[] {
+  const result = schema?.['~standard'].validate(value) ?? { value }
+  if ('then' in result) {
+    result.then(undefined, () => undefined)
+    throw new TypeError('The schema of a collection must not be asynchronous.')
+  }
+  return (result.issues ?? []).map(({ path = [], message }) => ({
+    path: Array.from(path, step => String(typeof step === 'object' ? step.key : step)),
+    message
+  }))
+}
+
+const differsIn = (field: string, before: unknown, after: unknown): boolean =>
+  !isSameData(Reflect.get(Object(before), field), Reflect.get(Object(after), field))
+
+/** Ask {@link misfitOf} first, since this needs a value that can be read. */
+export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
+  const { collection, id, written, effect } = write
+  const type = collection.options?.of as DataType<unknown> | undefined
+  const exists = write.before.some(({ value }) => value !== undefined)
+  const isUnreadable = exists && effect !== undefined && effect.before() === undefined
+  const before = isUnreadable ? type && defaultsOf(type) : effect?.before()
+  const ask = (from: unknown, to: unknown): string | undefined =>
+    objectionOf(limits, { ...who, id, before: from, after: to })
+  const againstDelete = (value: unknown): string | undefined =>
+    limits.delete ? ask(value, undefined) : 'You may not delete this entry.'
+  if (written.value === undefined) {
+    if (isUnreadable && limits.edit !== undefined && !limits.delete) return ask(before, before)
+    // Somebody else has deleted the entry, or its device has added and deleted it offline.
+    return limits.delete && !exists ? undefined : againstDelete(before)
+  }
+  const after = effect?.after()
+  if (write.setsExpiry && againstDelete(after) !== undefined)
+    return 'You may not let this entry expire.'
+  const firstClosed = (fields: FieldSet, from: unknown): string | undefined =>
+    fields === true
+      ? undefined
+      : Object.keys(after as object).find(name => !fields.has(name) && differsIn(name, from, after))
+  const againstAdd = (): string | undefined => {
+    if (limits.add === undefined) return 'You may not add an entry here.'
+    const field = firstClosed(limits.add, type && defaultsOf(type))
+    return field === undefined ? ask(undefined, after) : `You may not set the field ${field}.`
+  }
+  if (!exists) return againstAdd()
+  const againstEdit = (): string | undefined => {
+    const { edit } = limits
+    if (edit === undefined) return 'You may not change this entry.'
+    const field =
+      firstClosed(edit, before) ??
+      (edit === true
+        ? undefined
+        : effect?.statedFields(write.peerId).find(name => !hasField(edit, name)))
+    if (field !== undefined) return `You may not change the field ${field}.`
+    if (effect?.speaksForOthers(write.peerId) === true)
+      return 'Your change builds on edits of others that the server does not have.'
+    return ask(before, after)
+  }
+  const objection = againstEdit()
+  // Offline, Ben deletes an entry and undoes that. Both steps arrive as one write.
+  const isPutBack = (): boolean =>
+    effect !== undefined &&
+    isSameData(before, after) &&
+    (againstDelete(before) ?? againstAdd()) === undefined
+  return objection === undefined || isPutBack() ? undefined : objection
+}

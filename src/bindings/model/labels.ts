@@ -1,0 +1,49 @@
+/**
+ * How a ticket tells a server who writes. The grant for the user's own list has the model's revision
+ * and her name as its label, and the grant for each team's list has her role. So no grant is added,
+ * and a user fits into as many teams as without a model.
+ */
+import { grantsKey, grantsOver, type Grant } from '../../core/members/grants.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { teamListName } from '../teams/stored.ts'
+
+/** What a ticket says of its holder. One that an operator has issued by hand names no user. */
+export interface Holder {
+  readonly user: string | undefined
+  readonly revision: number
+  /** Those that the app's `login` has added. They come before the model's. */
+  readonly ownGrants: readonly Grant[]
+}
+
+const holders = new WeakMap<readonly Grant[], Holder>()
+
+export function holderOf(grants: readonly Grant[]): Holder {
+  const known = holders.get(grants)
+  if (known !== undefined) return known
+  const first = grants.findIndex(({ label }) => label !== undefined)
+  const [, revision = 0, user] = /^(\d+)\/(.*)$/s.exec(labelOf(grants[first]) ?? '') ?? []
+  const ownGrants = first < 0 ? grants : grants.slice(0, first)
+  const holder = { user, revision: Number(revision), ownGrants }
+  holders.set(grants, holder)
+  return holder
+}
+
+/** The app's own grants are subject to no role. */
+export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean =>
+  ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
+
+/**
+ * The holder's role for a list of a team's collection. While a change of her role is under way, she
+ * has both roles, and may do what both allow.
+ */
+export function rolesFor(
+  grants: readonly Grant[],
+  collection: string,
+  list: string
+): readonly string[] {
+  const path = utf8(`${teamListName}${list.slice(collection.length)}/`)
+  return labelOf(grantsOver(grants, path).findLast(({ label }) => label))?.split('/') ?? []
+}
+
+const labelOf = (grant: Grant | undefined): string | undefined =>
+  grant?.label && textOf(grant.label)

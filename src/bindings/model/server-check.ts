@@ -1,0 +1,142 @@
+/** The check that a server makes of each write of a client (`README.md`). */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { documentOf, entryOfWrite } from '../../core/document-log.ts'
+import { reasonLengthMax } from '../../core/limits.ts'
+import { partsOf } from '../../core/ring/two-part-key.ts'
+import { recordExpiryMs } from '../../core/versions/record.ts'
+import type { CheckedWrite, Judge, Verdict } from '../../core/write-check.ts'
+import { changeOf } from '../../store/collections/write-effect.ts'
+import { endingOf } from '../../support/own-id.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import type { Access } from '../teams/access.ts'
+import type { CheckedRules } from '../teams/rules.ts'
+import type { CheckedCollection, CheckedModel } from './checked-model.ts'
+import { breachOf, judgedWrite, misfitOf, noveltyOf } from './judge.ts'
+import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
+
+/** No deploy takes longer. A write that is still too new then is listed, and holds no other up. */
+const deployMsMax = 3_600_000
+const reportEveryMs = 60_000
+
+const rejected = (reason: string | undefined): Verdict | undefined =>
+  reason === undefined ? undefined : { status: 'rejected', reason }
+const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
+const behind = deferred("The server's model is older than the app's.")
+const mustRead = deferred('The server has yet to ask the other servers.')
+
+/**
+ * The rules of `defineTeams` have no check. `onError` gets what the app's functions throw, once a
+ * minute at most. It must not throw.
+ */
+export function judgeOf(
+  rules: CheckedRules,
+  onError: (error: unknown) => void = printFailedRule
+): Judge | undefined {
+  const { model } = rules
+  if (model === undefined) return undefined
+  let reportedMs = -Infinity
+  return write => {
+    let verdict: Verdict | undefined
+    try {
+      verdict = verdictOf(rules, model, write)
+    } catch (error) {
+      if (performance.now() - reportedMs > reportEveryMs) {
+        reportedMs = performance.now()
+        // The app's handler may write to the store, and this is the middle of a step.
+        queueMicrotask(() => onError(error))
+      }
+      verdict = rejected('The rule for this change has failed on the server.')
+    }
+    if (verdict === undefined) return undefined
+    if (holderOf(write.grants).revision > model.revision) return behind
+    return { ...verdict, reason: verdict.reason.slice(0, reasonLengthMax).toWellFormed() }
+  }
+}
+
+function verdictOf(
+  rules: CheckedRules,
+  model: CheckedModel,
+  checked: CheckedWrite
+): Verdict | undefined {
+  const { key, grants, before, after } = checked
+  const [listBytes = key, idBytes] = partsOf(key) ?? []
+  const holder = holderOf(grants)
+  const isOfApp = isGrantedByApp(holder, key)
+  // A grant covers all that continues its name with one of these, also keys that are no text.
+  const end = toMapKey(listBytes).search(/[:/]|$/)
+  const name = textOf(listBytes.subarray(0, end)) ?? ''
+  const collection = model.collections.get(name)
+  const unlessLate = (reason: string): Verdict | undefined =>
+    checked.ageMs > deployMsMax ? rejected(reason) : deferred(reason)
+  if (collection === undefined)
+    return isOfApp || name.startsWith('@')
+      ? undefined
+      : unlessLate(`The collection ${name} is not in the server's model.`)
+
+  const [list, id] = [textOf(listBytes), idBytes && textOf(idBytes)]
+  if (checked.written.value !== undefined && collection.options !== undefined) {
+    if (list === undefined || id === undefined)
+      return rejected('The id of the entry is empty, too long, or no text.')
+    if (documentOf(key) !== undefined)
+      return rejected(`The collection ${name} has entries, and no shared text.`)
+  }
+  const path = list ?? toMapKey(listBytes)
+  const roles = isOfApp
+    ? []
+    : rolesOf(rules, collection, rolesFor(grants, name, path), () => isOwn(key, holder))
+  if (roles === undefined)
+    return unlessLate("The server's model does not let your role write here.")
+  const limited = roles.flatMap(role => {
+    const limits = collection.limits.get(role)
+    return limits === undefined ? [] : [{ role, limits }]
+  })
+  // A changed page could pick a coordinator that has missed the entry, and add it anew.
+  if (limited.length > 0 && checked.mayLag) return mustRead
+
+  const expiresAtMs = recordExpiryMs(after) ?? Infinity
+  const write = judgedWrite({
+    ...changeOf(checked),
+    collection,
+    id: id ?? '',
+    peerId: checked.client,
+    setsExpiry: expiresAtMs < (recordExpiryMs(before) ?? Infinity)
+  })
+  const novelty = noveltyOf(write)
+  if (novelty !== undefined) return unlessLate(novelty)
+  let reason = misfitOf(write)
+  for (const { role, limits } of limited)
+    reason ??= breachOf(write, limits, { user: holder.user ?? '', role })
+  return rejected(reason)
+}
+
+/**
+ * The roles whose limits count. It is `undefined` if the grant to write comes from another model
+ * than this one, in which the role may have had limits that this one does not know.
+ */
+function rolesOf(
+  rules: CheckedRules,
+  { name, scope }: CheckedCollection,
+  inTeam: readonly string[],
+  isOwnEntry: () => boolean
+): readonly (string | undefined)[] | undefined {
+  const accesses =
+    scope === 'team'
+      ? inTeam.map(role => rules.roles.get(role)?.get(name))
+      : [rules[scope].get(name)]
+  const mayWrite = (access: Access | undefined): boolean =>
+    access === 'write' || (access === 'own' && isOwnEntry())
+  if (accesses.length === 0 || !accesses.every(mayWrite)) return undefined
+  return scope === 'team' ? inTeam : [undefined]
+}
+
+function isOwn(key: Uint8Array, { user }: Holder): boolean {
+  const id = entryOfWrite(key)
+  return (
+    id !== undefined && user !== undefined && toMapKey(id).endsWith(toMapKey(utf8(endingOf(user))))
+  )
+}
+
+function printFailedRule(error: unknown): void {
+  // oxlint-disable-next-line no-console -- The user learns only that her write was refused.
+  console.error('dynamesh: a function of the model has thrown, so a write was refused:', error)
+}

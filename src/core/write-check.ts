@@ -1,0 +1,40 @@
+/**
+ * The port by which an application judges the writes of clients, at the peer that coordinates them.
+ * The protocol gives it bytes and grants, and knows nothing of what they mean.
+ */
+import type { PeerId } from './identifiers.ts'
+import type { Grant } from './members/grants.ts'
+import type { NewWrite, WholeRecord } from './versions/record.ts'
+
+export interface CheckedWrite {
+  readonly key: Uint8Array
+  readonly client: PeerId
+  /** Those of the client's ticket. They allow a write of this key. */
+  readonly grants: readonly Grant[]
+  /** The key as it is, and as it would be. Writes that the client had not seen are in both. */
+  readonly before: WholeRecord
+  readonly after: WholeRecord
+  readonly written: NewWrite<Uint8Array>
+  /** How long ago its device has accepted the write. It is 0 while its caller waits. */
+  readonly ageMs: number
+  /**
+   * True if other owners may have writes that `before` lacks. No verdict counts then: the
+   * coordinator reads from them, and asks again.
+   */
+  readonly mayLag: boolean
+}
+
+export interface Verdict {
+  /** A `rejected` write is given up. A `deferred` one stays on its device, which tries again. */
+  readonly status: 'rejected' | 'deferred'
+  /** For the user who has made the write, in at most `reasonLengthMax` characters. */
+  readonly reason: string
+}
+
+/** Gives no verdict for a write that may be stored. It runs within a step, and must not throw. */
+export type Judge = (write: CheckedWrite) => Verdict | undefined
+
+/** An application may bring or replace its judge while the peer runs. */
+export interface WriteCheck {
+  judge: Judge | undefined
+}

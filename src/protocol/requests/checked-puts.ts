@@ -1,0 +1,126 @@
+/**
+ * Coordinates the puts of clients under the application's check (`core/write-check.ts`).
+ *
+ * The check runs in the step that mints the dot, so nothing else changes the copy in between. But a
+ * client's value contains the edits that it has seen. A coordinator that lacks Ada's edit would take
+ * it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a majority of
+ * the owners. If Ben has seen more than those have, it reads from all.
+ */
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { hasLabels, type Grant } from '../../core/members/grants.ts'
+import { descends, writeOf } from '../../core/versions/order.ts'
+import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import type { Judge, Verdict, WriteCheck } from '../../core/write-check.ts'
+import { Machine } from '../machine/io.ts'
+import { ownersOf } from '../partition/routing.ts'
+import type { Admits } from '../replica/replica-operation.ts'
+import type { PutCall } from '../wire/messages.ts'
+import { nothingWritten } from '../wire/refusals.ts'
+import { verdictsSince, type WireVersions } from '../wire/versions.ts'
+import type { OpenReads } from './open-reads.ts'
+import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
+
+export interface CheckedPutsParts extends PutCoordinatorParts {
+  readonly writeCheck: WriteCheck
+  readonly reads: OpenReads
+  readonly wireVersions: WireVersions
+}
+
+interface ClientPut {
+  readonly client: PeerId
+  readonly grants: readonly Grant[]
+  readonly put: PutCall
+  readonly judge: Judge
+  readonly deadlineMs: number
+  readonly reply: (answer: PutAnswer) => void
+}
+
+/** What so many owners have answered. */
+interface Read {
+  readonly record: WholeRecord
+  readonly owners: number
+}
+
+const unread: Read = { record: emptyRecord, owners: 0 }
+const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
+const noCheck = deferred(
+  "A server lacks the app's model, so it cannot check this write. Start it with --model."
+)
+const noQuorum = deferred('Too few servers answer to check this write.')
+/** A device of 0.5.0 lists a write as refused after the first, and keeps trying after the second. */
+const earlierStatuses = { rejected: 'forbidden', deferred: 'overloaded' } as const
+
+export class CheckedPuts extends Machine<CheckedPutsParts> {
+  /** `grants` are those that the put has arrived under. A member has none, and is trusted. */
+  start(
+    client: PeerId,
+    grants: readonly Grant[] | undefined,
+    put: PutCall,
+    reply: ClientPut['reply']
+  ): void {
+    const { judge } = this.parts.writeCheck
+    if (grants !== undefined && judge !== undefined) {
+      const deadlineMs = this.nowMs + put.timeoutMs
+      this.#coordinate({ client, grants, put, judge, deadlineMs, reply }, unread)
+    } else if (grants !== undefined && hasLabels(grants)) reply(this.#answerOf(client, noCheck))
+    else this.parts.coordinator.start(client, put, reply)
+  }
+
+  #coordinate(asked: ClientPut, read: Read): void {
+    const { client, grants, put, judge, reply } = asked
+    const { routing, coordinator } = this.parts
+    const owners = ownersOf(routing, put.key)
+    const { serving, next } = routing.rings()
+    const isAlone = serving === next && owners.length === 1 && owners[0] === routing.self
+    let verdict: Verdict | undefined
+    /** The owners to read from before the verdict counts. */
+    let needed = 0
+    const admits: Admits = (copy, delta, written) => {
+      const before = read === unread ? copy : mergeWithValues(copy, read.record)
+      const mayLag = read === unread && !isAlone
+      // Large values have rows of their own, and only a read brings them.
+      if (!isWhole(before)) verdict = noQuorum
+      else {
+        const ageMs = put.madeAtMs === 0 ? 0 : Math.max(this.io.now.wallMs - put.madeAtMs, 0)
+        const [key, after] = [put.key, mergeRecords(before, delta)]
+        verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
+      }
+      if (mayLag || !isWhole(before)) needed = Math.floor(owners.length / 2) + 1
+      else if (!isAlone && !descends(before.context, put.seen.context)) needed = owners.length
+      return verdict === undefined
+    }
+    const answered = (answer: PutAnswer): void => {
+      if (answer.status !== 'rejected') reply(answer)
+      // This is a retry. Its first attempt goes on here with its read, or other owners have stored
+      // that attempt. It must not be judged as a change of its own result.
+      else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
+        reply({ ...nothingWritten, status: 'overloaded' })
+      else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
+      else reply(this.#answerOf(client, verdict))
+    }
+    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, admits)
+  }
+
+  #readAndCoordinate(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.ceil(this.#leftMs(asked) / 2)
+    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+      if (outcome.status === 'ok' && !this.parts.routing.isClosed())
+        this.#coordinate(asked, { record: outcome.record, owners })
+      else asked.reply(this.#answerOf(asked.client, noQuorum))
+    })
+  }
+
+  #leftMs({ deadlineMs }: ClientPut): number {
+    return Math.max(Math.floor(deadlineMs - this.nowMs), 1)
+  }
+
+  #answerOf(client: PeerId, { status, reason }: Verdict): PutAnswer {
+    this.io.count(`writes.${status}`)
+    if (this.parts.wireVersions.with(client) < verdictsSince)
+      return { ...nothingWritten, status: earlierStatuses[status] }
+    return { ...nothingWritten, status, reason: encodeUtf8(reason) }
+  }
+}

@@ -1,0 +1,34 @@
+/** What one write does to an entry of a collection. A model's check asks these questions. */
+import type { SiblingInfo } from './requests.ts'
+
+/** An entry as it is, and as a write would leave it. `after` has `written` too. */
+export interface EntryChange {
+  readonly before: readonly SiblingInfo[]
+  readonly after: readonly SiblingInfo[]
+  readonly written: SiblingInfo
+}
+
+/** A part of a value that its type does not have, or has with other values. */
+export interface Misfit {
+  readonly isUnknown: boolean
+  /** The fields and keys that lead to it. */
+  readonly path: readonly string[]
+}
+
+/** Each function decodes only what it needs. All but the first two need a readable write. */
+export interface WriteEffect {
+  /** The merged value, without the siblings that cannot be read. No schema has seen it. */
+  before(): unknown
+  isReadable(): boolean
+  after(): unknown
+  /** The `version` of the written value. */
+  version(): number
+  /** Those that the write brings. */
+  misfits(): readonly Misfit[]
+  /** The stored fields of which the write says something new, even if it is their old value. */
+  statedFields(peerId: string): readonly string[]
+  /** True if it speaks of edits of other devices that the entry lacks. */
+  speaksForOthers(peerId: string): boolean
+  /** The stored bytes of the entry, less the notes that it had. Up to `bytesMax` it may be more. */
+  bytesBeyond(bytesMax: number): number
+}

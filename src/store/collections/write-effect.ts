@@ -1,0 +1,114 @@
+/** What one write does to an entry of a collection, for a check on a device or at a coordinator. */
+import { formatDot } from '../../core/versions/dot.ts'
+import { maximalSiblings } from '../../core/versions/record.ts'
+import type { CheckedWrite } from '../../core/write-check.ts'
+import type {
+  CodecCollectionOptions,
+  CollectionOptions,
+  DataTypeCollectionOptions
+} from '../api/collections.ts'
+import type { SiblingInfo } from '../api/requests.ts'
+import type { EntryChange, WriteEffect } from '../api/write-effect.ts'
+import { siblingInfo } from '../requests/read-results.ts'
+import { deviceOf } from './data-types/actors.ts'
+import { bytesOfNotes, misfitsIn, speaksForOthers, statedFields } from './data-types/audit.ts'
+import { decodeStore } from './data-types/dot-store.ts'
+import { codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
+
+type Siblings = readonly SiblingInfo[]
+
+/** All notes together stay below this (`data-types/README.md`, "Sizes"). */
+const notesBytesMax = 160_000
+const unknownWriters = { ofReplica: () => undefined }
+const noText = (): undefined => undefined
+
+export function changeOf({ before, after, written }: CheckedWrite): EntryChange {
+  const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
+    siblingInfo(sibling, unknownWriters, noText)
+  const own = infoOf(written)
+  // The write counts even if another sibling hides it, because that sibling may go.
+  const others = maximalSiblings(after).filter(({ dot }) => formatDot(dot) !== own.dot)
+  return {
+    before: maximalSiblings(before).map(infoOf),
+    after: [...others.map(infoOf), own],
+    written: own
+  }
+}
+
+/** `options` have neither a schema nor encryption. */
+export function effectOf(options: CollectionOptions<unknown>, change: EntryChange): WriteEffect {
+  const { of, upgrade, version = 1 } = options
+  const format: Format<unknown> = of
+    ? dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
+    : codecFormat({ ...(options as CodecCollectionOptions<unknown>), checkMerge: false })
+  const { written } = change
+  const bytes = written.value ?? new Uint8Array()
+  // Bytes that were stored before the check, and that nobody can read, do not count against a write.
+  const readable = (siblings: Siblings): Siblings =>
+    siblings.filter(each => each === written || format.read([each]).error === undefined)
+  const afterSiblings = once(() => readable(change.after))
+  const read = once(() => format.read(afterSiblings()))
+  const values = {
+    before: once(() => format.read(change.before).value),
+    isReadable: () => read().error === undefined,
+    // With 'last-write-wins', a concurrent delete may win.
+    after: once(
+      () =>
+        (read().values.length > 0 && read().value === undefined ? format.read([written]) : read())
+          .value
+    )
+  }
+  if (of === undefined)
+    return {
+      ...values,
+      version: () => version,
+      misfits: () => [],
+      statedFields: () => [],
+      speaksForOthers: () => false,
+      bytesBeyond: () => bytes.length
+    }
+  const [type, mayUpgrade] = [plain(of), upgrade !== undefined]
+  const was = once(() => {
+    const merged = format.merge(readable(change.before))
+    return merged && decodeStore(merged)
+  })
+  const afterBytes = once(() => format.merge(afterSiblings()) as Uint8Array)
+  const willBe = once(() => decodeStore(afterBytes()))
+  const own = once(() => decodeStore(bytes))
+  return {
+    ...values,
+    version: () => own().version,
+    // A stale copy may have a misfit that somebody has mended since.
+    misfits: once(() =>
+      misfitsIn(type, own().root).length === 0 ? [] : misfitsIn(type, willBe().root, was()?.root)
+    ),
+    statedFields: peerId => {
+      const before = was()
+      return before
+        ? statedFields(type, { before, after: willBe(), device: deviceOf(peerId), mayUpgrade })
+        : []
+    },
+    speaksForOthers: peerId => {
+      const before = was()
+      return (
+        !!before &&
+        speaksForOthers({ before, after: willBe(), device: deviceOf(peerId), mayUpgrade })
+      )
+    },
+    bytesBeyond: bytesMax => {
+      const all = change.after.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+      if (all <= bytesMax) return all
+      const before = was()
+      // An upgrade adds a copy of the entry to the notes.
+      const isUpgrade = mayUpgrade && before !== undefined && before.version < own().version
+      const notes = before === undefined ? 0 : bytesOfNotes(isUpgrade ? willBe() : before)
+      const exempt = Math.min(notes, bytesOfNotes(willBe()), notesBytesMax)
+      return Math.max(afterBytes().length, bytes.length) - exempt
+    }
+  }
+}
+
+function once<Value>(make: () => Value): () => Value {
+  let made: { readonly value: Value } | undefined
+  return () => (made ??= { value: make() }).value
+}
