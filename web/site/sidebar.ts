@@ -40,6 +40,7 @@ export const building: Floor = {
       ['Rendering on a server', 'docs/guides/server-rendering.md']
     ],
     Users: [
+      ['The model and its rules', 'docs/guides/model.md'],
       ['Teams, roles and authors', 'docs/guides/teams.md'],
       ['Logins and sessions', 'docs/guides/sessions.md'],
       ['A login with passwords', 'docs/guides/passwords.md'],

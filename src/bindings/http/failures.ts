@@ -40,6 +40,7 @@ export interface Failure {
 
 const BY_CODE: { readonly [Code in ErrorCode]?: number } = {
   ERR_FORBIDDEN: 403,
+  ERR_REJECTED: 403,
   ERR_TOO_MANY_SIBLINGS: 409,
   ERR_CONFLICT: 409,
   ERR_LIST_FULL: 409,

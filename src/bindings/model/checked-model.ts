@@ -25,7 +25,7 @@ export interface Limits {
   readonly add: FieldSet | undefined
   readonly edit: FieldSet | undefined
   readonly delete: boolean
-  readonly if: ((change: Change<unknown, unknown>) => unknown) | undefined
+  readonly if: ((change: Change<unknown>) => unknown) | undefined
 }
 
 /** The arguments of `can`. An entry that is given by its id alone has no value. */

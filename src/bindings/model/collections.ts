@@ -82,13 +82,14 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
       const limits = page && collection.limits.get(role)
       // A put of a codec names what it replaces by a context, so only the server can tell an edit.
       const isKnown = siblings !== undefined || value === undefined
-      const reason =
-        misfitOf(write) ??
-        (limits && isKnown ? breachOf(write, limits, { user: page.user, role }) : undefined)
-      if (reason === undefined) return
-      throw new StoreError('ERR_REJECTED', `Nothing was written to ${collection.name}. ${reason}`, {
-        details: { reason }
-      })
+      let reason: string | undefined
+      try {
+        reason = misfitOf(write)
+        if (limits && isKnown) reason ??= breachOf(write, limits, { user: page.user, role })
+      } catch (cause) {
+        throw rejection(collection, 'The rule for this change has failed.', cause)
+      }
+      if (reason !== undefined) throw rejection(collection, reason)
     }
   }
 
@@ -102,6 +103,11 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
     everyone: groupOf('public')
   }
   return model
+}
+
+function rejection({ name }: CheckedCollection, reason: string, cause?: unknown): StoreError {
+  const message = `Nothing was written to ${name}. ${reason}`
+  return new StoreError('ERR_REJECTED', message, { details: { reason }, cause })
 }
 
 function unsent(value: Uint8Array | undefined): SiblingInfo {

@@ -76,7 +76,7 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
 }
 
 /** The reason that `if` gives, or `undefined` if it allows the change. Throws what `if` throws. */
-export function objectionOf(limits: Limits, change: Change<unknown, unknown>): string | undefined {
+export function objectionOf(limits: Limits, change: Change<unknown>): string | undefined {
   const answer = limits.if === undefined || limits.if(change)
   if (answer === true) return undefined
   if (answer instanceof Promise) {

@@ -46,7 +46,7 @@ export interface CollectionDeclaration<Value = unknown> {
 }
 
 /** What the function `if` of a role is asked. */
-export interface Change<Before, After> {
+export interface Change<Value> {
   /** The user who writes, as your `login` names her. */
   readonly user: string
   /** Her role in the team. A private or public collection has none. */
@@ -54,15 +54,15 @@ export interface Change<Before, After> {
   /** The id of the entry. */
   readonly id: string
   /** The entry as the server has it, or `undefined` if she adds it. */
-  readonly before: Before
+  readonly before: Value | undefined
   /** The entry with her change merged in, or `undefined` if she deletes it. */
-  readonly after: After
+  readonly after: Value | undefined
 }
 
 type Fields<Value> = true | readonly (keyof Value & string)[]
 
 /** What a role may do in a collection beside reading it. What is not named is not allowed. */
-export interface RoleLimits<Value, Before = Value | undefined, After = Value | undefined> {
+export interface RoleLimits<Value> {
   /** Allows new entries. With a list, they have defaults but in these fields and those of `edit`. */
   readonly add?: Fields<Value> | false | undefined
   /** Allows changes of all fields, or of these. */
@@ -73,29 +73,8 @@ export interface RoleLimits<Value, Before = Value | undefined, After = Value | u
    * Is asked for each write that the other three allow. `true` allows it, and a text refuses it with
    * that reason. It must answer at once, from its argument alone.
    */
-  readonly if?: (change: Change<Before, After>) => boolean | string
+  readonly if?: (change: Change<Value>) => boolean | string
 }
-
-interface Adds<Value> {
-  readonly add: Fields<Value>
-}
-interface NoAdds {
-  readonly add?: false | undefined
-}
-interface Deletes {
-  readonly delete: true
-}
-interface NoDeletes {
-  readonly delete?: false | undefined
-}
-
-/** `before` and `after` are `undefined` only for a role that adds or deletes. */
-export type Right<Value> =
-  | Access
-  | (RoleLimits<Value, Value, Value> & NoAdds & NoDeletes)
-  | (RoleLimits<Value, Value | undefined, Value> & Adds<Value> & NoDeletes)
-  | (RoleLimits<Value, Value> & NoAdds & Deletes)
-  | (RoleLimits<Value> & Adds<Value> & Deletes)
 
 /** The argument of `defineModel`. */
 export interface ModelDeclaration<
@@ -117,9 +96,9 @@ export interface ModelDeclaration<
     Record<Role, NoInfer<Rights<Values> & { readonly members?: 'manage' | 'read' }>>
   >
   /** Collections in which each user has a group of her own. @default none */
-  readonly private?: Readonly<Record<Private, unknown>> & NoInfer<Rights<Values>>
+  readonly private?: Named<Private, Values>
   /** Collections that are open to all who are logged in. @default none */
-  readonly public?: Readonly<Record<Public, unknown>> & NoInfer<Rights<Values>>
+  readonly public?: Named<Public, Values>
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number
   /**
@@ -133,7 +112,13 @@ export interface ModelDeclaration<
 /** Notes which options a declaration has, since its `Value` alone does not tell its kind. */
 type KindOf<Kind> = { readonly [Option in keyof Kind]: unknown }
 
-type Rights<Values> = { readonly [Name in keyof Values]?: Right<Values[Name]> }
+type Rights<Values> = { readonly [Name in keyof Values]?: Access | RoleLimits<Values[Name]> }
+
+type Named<Name extends string, Values> = {
+  readonly [Each in Name]: NoInfer<
+    Each extends keyof Values ? Access | RoleLimits<Values[Each]> : never
+  >
+}
 
 /** The result of `defineModel`. It goes wherever the result of `defineTeams` goes. */
 export interface Model<

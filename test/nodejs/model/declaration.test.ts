@@ -86,7 +86,7 @@ test.each([1, 2, 8, 100])(
     )
     const collections = Object.fromEntries(names.map(name => [name, { of: text() }]))
     const itemsMax = 2 ** 32
-    const rules = checkedRules(defineModel({ collections, roles, itemsMax } as never))
+    const rules = checkedRules(defineModel({ collections, roles, itemsMax }))
     expect(teamsMaxOf(rules)).toBe(teamsMaxOf(checkedRules(defineTeams({ roles, itemsMax }))))
     const [key, user] = [createKey(), 'u'.repeat(userBytesMax)]
     const teams = Array.from({ length: teamsMaxOf(rules) }, (_, at) => {

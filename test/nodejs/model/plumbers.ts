@@ -67,11 +67,11 @@ export const modelOf = (revision = 1) =>
         codes: { add: true },
         jobs: {
           edit: ['status', 'notes'],
-          if: ({ before, user }) => before.technician === user || 'This is not your job.'
+          if: ({ before, user }) => before?.technician === user || 'This is not your job.'
         }
       },
       dispatcher: { jobs: { add: ['address'], edit: ['technician'] } },
-      archivist: { jobs: { delete: true, if: ({ before }) => before.status === 'done' } }
+      archivist: { jobs: { delete: true, if: ({ before }) => before?.status === 'done' } }
     },
     private: { settings: 'write' },
     public: { reviews: { add: ['stars'] } }

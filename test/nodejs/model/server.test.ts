@@ -333,7 +333,7 @@ test('a rule that throws refuses the write, is reported, and stops nothing', asy
   const broken = defineModel({
     collections: { notes },
     roles: { boss: { members: 'manage' }, technician: {}, dispatcher: {}, archivist: {} },
-    public: { notes: { add: true, if: ({ after }) => JSON.parse(after.title) === 1 } }
+    public: { notes: { add: true, if: ({ after }) => JSON.parse(after?.title ?? '') === 1 } }
   })
   const { client, errors } = await realApp({ model: broken as never })
   const ada = await client('ada')
