@@ -317,6 +317,78 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'a login that is ended on another device'
     ]
   ],
+  'A user of an app with a model': [
+    [
+      "cannot store a value beyond its collection's type, schema or bytes, also offline or in a batch",
+      'nodejs/model/server.test.ts',
+      'each limit holds for %s'
+    ],
+    [
+      "cannot add, edit or delete beyond a limited role's fields and function, on any of several servers",
+      'nodejs/model/servers.test.ts',
+      'with four servers, each limit holds'
+    ],
+    [
+      'cannot delete by `clear` what it may not delete',
+      'nodejs/model/server.test.ts',
+      'clear deletes only what the role may delete'
+    ],
+    [
+      'cannot hide a change in an expiry, a field, a version, a time or what it claims to have seen',
+      'nodejs/model/server.test.ts',
+      'what the typed value hides is judged too'
+    ],
+    [
+      'can make in one write a change that its offline edits have made in several steps',
+      'nodejs/model/page.test.ts',
+      'an add and an edit that are made offline arrive as one'
+    ],
+    [
+      'cannot bring a deleted entry back, unless it may add',
+      'nodejs/model/page.test.ts',
+      'an offline edit of a job that was %s is listed'
+    ],
+    [
+      'can write any bytes into an encrypted entry or shared text, up to their bound',
+      'nodejs/model/server.test.ts',
+      'what the server cannot read has its bound on bytes'
+    ],
+    [
+      'can leave a field malformed that was so before',
+      'nodejs/model/page.test.ts',
+      'an entry that broke the schema before is shown'
+    ],
+    [
+      'cannot stop a server by making a rule throw',
+      'nodejs/model/server.test.ts',
+      'a rule that throws refuses the write'
+    ],
+    [
+      'cannot lose its limits by a ticket of an earlier deploy',
+      'nodejs/model/server.test.ts',
+      'a ticket of an earlier deploy gains nothing'
+    ],
+    [
+      'cannot write at a server without the model',
+      'nodejs/model/servers.test.ts',
+      'a server without the model, or with an earlier revision'
+    ],
+    [
+      'cannot write at a server of 0.5.0',
+      'nodejs/model/servers.test.ts',
+      'a server of 0.5.0 takes no page'
+    ],
+    [
+      'cannot pass the check as a page of 0.5.0',
+      'nodejs/model/servers.test.ts',
+      'a page of 0.5.0 edits within its role'
+    ],
+    [
+      "cannot delete another's file with a limited role",
+      'nodejs/model/server.test.ts',
+      'a technician attaches a photo'
+    ]
+  ],
   'A server, or another replica': [
     [
       "cannot end a client's tickets",

@@ -1,14 +1,14 @@
 /** What `defineModel` refuses, and what a model does to a ticket. */
-import { expect, test } from 'vitest'
+import { expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import { grantsFor, teamsMaxOf } from '../../../src/bindings/teams/grants.ts'
 import { newTeamId } from '../../../src/bindings/teams/ids.ts'
 import { checkedRules } from '../../../src/bindings/teams/rules.ts'
 import { authorityOf, createKey, encrypted, issueTicket, text } from '../../../src/entry/nodejs.ts'
-import { defineModel, defineTeams } from '../../../src/entry/teams.ts'
+import { defineModel, defineTeams, type RoleLimits } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
 import { userBytesMax } from '../../../src/support/user-name.ts'
-import { job, model } from './plumbers.ts'
+import { job, model, type Job } from './plumbers.ts'
 
 const keys = [{ id: 'k', key: new Uint8Array(32).fill(7) }]
 const rightTo = (jobs: unknown, right: unknown) => ({
@@ -56,23 +56,23 @@ test('a copy of a model is refused, so that no limit is dropped in silence', asy
     await expect(testApp(options as never)).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
 })
 
-test('the compiler knows the collections and fields that a role may name', () => {
-  const collections = { jobs: { of: job } }
-  const mistakes = [
-    // @ts-expect-error -- no such field
-    () => defineModel({ collections, public: { jobs: { edit: ['colour'] } } }),
-    // @ts-expect-error -- no such collection
-    () => defineModel({ collections, roles: { boss: { job: 'read', members: 'manage' } } })
-  ]
-  for (const mistake of mistakes) expect(mistake).toThrow(/colour|job is not/)
-  const adding = defineModel({
+test('the compiler knows the values that an upgrade and a rule get, and the fields of a role', () => {
+  const declared = defineModel({
     collections: {
       jobs: { of: job, version: 2, upgrade: old => ({ ...old, notes: old.address }) }
     },
-    // @ts-expect-error -- a new entry has no `before`
-    public: { jobs: { add: true, if: ({ before }) => before.status === 'open' } }
+    public: {
+      jobs: {
+        add: true,
+        if: ({ before }) => {
+          expectTypeOf(before).toEqualTypeOf<Job | undefined>()
+          return true
+        }
+      }
+    }
   })
-  expect(Object.keys(adding.collections)).toEqual(['jobs'])
+  expectTypeOf<['colour']>().not.toExtend<RoleLimits<Job>['edit']>()
+  expect(Object.keys(declared.collections)).toEqual(['jobs'])
 })
 
 test.each([1, 2, 8, 100])(

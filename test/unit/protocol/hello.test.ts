@@ -143,7 +143,7 @@ describe('a hello', () => {
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
       versionMin: 2,
-      versionMax: 3,
+      versionMax: 4,
       configuration: shop,
       greeting: greeting(ben)
     })
