@@ -3,6 +3,7 @@
  * and her name as its label, and the grant for each team's list has her role. So no grant is added,
  * and a user fits into as many teams as without a model.
  */
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { grantsKey, grantsOver, type Grant } from '../../core/members/grants.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { teamListName } from '../teams/stored.ts'
@@ -15,6 +16,7 @@ export interface Holder {
   readonly ownGrants: readonly Grant[]
 }
 
+const teamList = utf8(teamListName)
 const holders = new WeakMap<readonly Grant[], Holder>()
 
 export function holderOf(grants: readonly Grant[]): Holder {
@@ -33,15 +35,11 @@ export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean 
   ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
 
 /**
- * The holder's role for a list of a team's collection. While a change of her role is under way, she
- * has both roles, and may do what both allow.
+ * The holder's role for a list of a team. `groups` is the list's name after that of its collection.
+ * While a change of her role is under way, she has both roles, and may do what both allow.
  */
-export function rolesFor(
-  grants: readonly Grant[],
-  collection: string,
-  list: string
-): readonly string[] {
-  const path = utf8(`${teamListName}${list.slice(collection.length)}/`)
+export function rolesFor(grants: readonly Grant[], groups: Uint8Array): readonly string[] {
+  const path = concatBytes(teamList, groups)
   return labelOf(grantsOver(grants, path).findLast(({ label }) => label))?.split('/') ?? []
 }
 

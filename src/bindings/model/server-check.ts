@@ -58,54 +58,65 @@ function verdictOf(
   model: CheckedModel,
   checked: CheckedWrite
 ): Verdict | undefined {
-  const { key, grants, before, after } = checked
-  const [listBytes = key, idBytes] = partsOf(key) ?? []
+  const { key, grants } = checked
+  const [list = key] = partsOf(key) ?? []
   const holder = holderOf(grants)
   const isOfApp = isGrantedByApp(holder, key)
   // A grant covers all that continues its name with one of these, also keys that are no text.
-  const end = toMapKey(listBytes).search(/[:/]|$/)
-  const name = textOf(listBytes.subarray(0, end)) ?? ''
+  const end = toMapKey(list).search(/[:/]|$/)
+  const name = textOf(list.subarray(0, end)) ?? ''
   const collection = model.collections.get(name)
-  const unlessLate = (reason: string): Verdict | undefined =>
-    checked.ageMs > deployMsMax ? rejected(reason) : deferred(reason)
   if (collection === undefined)
     return isOfApp || name.startsWith('@')
       ? undefined
-      : unlessLate(`The collection ${name} is not in the server's model.`)
-
-  const [list, id] = [textOf(listBytes), idBytes && textOf(idBytes)]
-  if (checked.written.value !== undefined && collection.options !== undefined) {
-    if (list === undefined || id === undefined)
-      return rejected('The id of the entry is empty, too long, or no text.')
-    if (documentOf(key) !== undefined)
-      return rejected(`The collection ${name} has entries, and no shared text.`)
-  }
-  const path = list ?? toMapKey(listBytes)
+      : tooNew(checked, `The collection ${name} is not in the server's model.`)
   const roles = isOfApp
     ? []
-    : rolesOf(rules, collection, rolesFor(grants, name, path), () => isOwn(key, holder))
+    : rolesOf(rules, collection, rolesFor(grants, list.subarray(end)), () => isOwn(key, holder))
   if (roles === undefined)
-    return unlessLate("The server's model does not let your role write here.")
+    return tooNew(checked, "The server's model does not let your role write here.")
+  return rejected(faultOfKey(collection, checked)) ?? verdictOnEntry(collection, checked, roles)
+}
+
+function tooNew({ ageMs }: CheckedWrite, reason: string): Verdict {
+  return { status: ageMs > deployMsMax ? 'rejected' : 'deferred', reason }
+}
+
+/** Under any other key, a value would take space, and no listing of the collection would have it. */
+function faultOfKey(
+  { name, options }: CheckedCollection,
+  { key, written }: CheckedWrite
+): string | undefined {
+  if (written.value === undefined || options === undefined) return undefined
+  if (partsOf(key)?.every(part => textOf(part) !== undefined) !== true)
+    return 'The id of the entry is empty, too long, or no text.'
+  return documentOf(key) && `The collection ${name} has entries, and no shared text.`
+}
+
+function verdictOnEntry(
+  collection: CheckedCollection,
+  checked: CheckedWrite,
+  roles: readonly (string | undefined)[]
+): Verdict | undefined {
+  const { key, grants, before, after } = checked
   const limited = roles.flatMap(role => {
     const limits = collection.limits.get(role)
     return limits === undefined ? [] : [{ role, limits }]
   })
   // A changed page could pick a coordinator that has missed the entry, and add it anew.
   if (limited.length > 0 && checked.mayLag) return mustRead
-
-  const expiresAtMs = recordExpiryMs(after) ?? Infinity
   const write = judgedWrite({
     ...changeOf(checked),
     collection,
-    id: id ?? '',
+    id: textOf(partsOf(key)?.[1] ?? key) ?? '',
     peerId: checked.client,
-    setsExpiry: expiresAtMs < (recordExpiryMs(before) ?? Infinity)
+    setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)
   })
   const novelty = noveltyOf(write)
-  if (novelty !== undefined) return unlessLate(novelty)
+  if (novelty !== undefined) return tooNew(checked, novelty)
+  const { user = '' } = holderOf(grants)
   let reason = misfitOf(write)
-  for (const { role, limits } of limited)
-    reason ??= breachOf(write, limits, { user: holder.user ?? '', role })
+  for (const { role, limits } of limited) reason ??= breachOf(write, limits, { user, role })
   return rejected(reason)
 }
 

@@ -162,9 +162,7 @@ export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rule
 export type TeamOf<Rules extends TeamRules> = Team<Rules> & TeamCollections<Rules>
 
 /** A team that a server has rendered. It has its collections once the session is open. */
-export type EarlyTeamOf<Rules extends TeamRules> = Rules extends { readonly collections: object }
-  ? Team<Rules> & Partial<TeamCollections<Rules>>
-  : Team<Rules>
+export type EarlyTeamOf<Rules extends TeamRules> = Team<Rules> & Partial<TeamCollections<Rules>>
 
 /** The collections of a model that belong to no team. The rules of `defineTeams` give none. */
 export interface OwnCollections<Rules extends TeamRules = TeamRules> {

@@ -281,7 +281,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     )
     const written = { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) }
     const delta = deltaOf(record, seen, written)
-    if (listener.admits?.(record, delta, written) === false) return 'rejected'
+    if (!listener.admits(record, delta, written)) return 'rejected'
     const merged = mergeRecords(record, delta)
     if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
     const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
@@ -440,7 +440,7 @@ export type Admits = (
 ) => boolean
 
 export interface MintListener extends WriteListener {
-  readonly admits?: Admits | undefined
+  readonly admits: Admits
   refused(why: Limit | 'rejected'): void
   /** The dot is decided. Returns the effects that wait until it is durable. */
   minted(write: MintedWrite): readonly Effect[]

@@ -41,6 +41,8 @@ const lingeringPutsMax = 64
 /** With less time left, a put could not wait for a batch if the needed owner hangs. */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
 
+const admitsAll: Admits = () => true
+
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
 export interface PutCoordinatorParts extends RequestParts {
@@ -87,7 +89,12 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
    * needs another quorum, it runs by itself: it finds the same dot, and counts its own
    * acknowledgements.
    */
-  start(from: PeerId, put: PutCall, done: (answer: PutAnswer) => void, admits?: Admits): void {
+  start(
+    from: PeerId,
+    put: PutCall,
+    done: (answer: PutAnswer) => void,
+    admits: Admits = admitsAll
+  ): void {
     const ring = this.parts.routing.ring()
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
@@ -163,7 +170,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     return this.tally.pending.includes(this.parts.routing.self)
   }
 
-  start(admits: Admits | undefined): void {
+  start(admits: Admits): void {
     const { routing, hints, operations, coordinator } = this.parts
     const { key } = this.#put
     const { ownHints } = this.#plan
