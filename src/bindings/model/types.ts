@@ -174,10 +174,11 @@ export type CollectionsOf<Values, Kinds> = {
 }
 
 /** The collections of one team, such as `team.jobs`. The rules of `defineTeams` give none. */
-export type TeamCollections<Rules> =
-  Rules extends Model<infer All, infer _Role, infer Private, infer Public>
-    ? Omit<All, Private | Public>
-    : unknown
+export type TeamCollections<Rules> = [Rules] extends [
+  Model<infer All, infer _Role, infer Private, infer Public>
+]
+  ? Omit<All, Private | Public>
+  : unknown
 
 /** A user's private collections. */
 export type PrivateCollections<Rules> =

@@ -137,8 +137,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'waiting-delete-not-listed',
     breaks: 'the deletes of a refused move are not listed with it',
     file: failedWrites,
-    find: 'if (!each.mayBeStoredElsewhere) this.refused',
-    replace: 'if (each.mayBeStoredElsewhere) this.refused',
+    find: 'if (!each.mayBeStoredElsewhere)\n',
+    replace: 'if (each.mayBeStoredElsewhere)\n',
     foundBy
   },
   {

@@ -346,8 +346,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'context-names-no-writes',
     breaks: 'a retried write comes back when the next coordinator holds only its other dot',
     file: 'protocol/replica/replica-operation.ts',
-    find: 'deltaOf(record, seen, {',
-    replace: 'deltaOf(record, { ...seen, writes: [] }, {',
+    find: 'deltaOf(record, seen, written)',
+    replace: 'deltaOf(record, { ...seen, writes: [] }, written)',
     foundBy: 'simulated/scenarios/repeated-requests.test.ts'
   },
   {
