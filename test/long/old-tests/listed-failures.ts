@@ -13,6 +13,25 @@ export interface ListedFailure {
 }
 
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
+  '1176e24': [
+    {
+      file: 'test/nodejs/server/folder.test.ts',
+      titles: [
+        'after a lost volume, a device keeps its data and its work until the volume is back'
+      ],
+      kind: 'corrected',
+      reason: 'It expects no problem, so the user never learnt why nothing was sent.'
+    },
+    {
+      file: 'test/nodejs/session/login.test.ts',
+      titles: [
+        'a page that has opened as the last user goes over to the user who is logged in',
+        'with a full localStorage, a page stays shut until logOut has succeeded'
+      ],
+      kind: 'inside',
+      reason: 'It constructs the private class `PageSession`.'
+    }
+  ],
   a7f23a8: [
     {
       file: 'test/nodejs/files/urls.test.ts',

@@ -265,7 +265,8 @@ async function savePrograms(): Promise<void> {
   )
   draft.save('typed-programs.json.gz', {
     ...typed,
-    ...readFiles(projectFolder, ['web/**/*.{ts,tsx}'])
+    // The console imports private modules, so neither it nor its `main.tsx` is a user's program.
+    ...readFiles(projectFolder, ['web/app.tsx', 'web/!(console)/**/*.{ts,tsx}'])
   })
 }
 

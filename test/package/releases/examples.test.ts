@@ -21,9 +21,7 @@ describe.each(releases.filter(release => release.has('examples.json')))(
 
     test('the tests of its React app pass', long, () => {
       const files = Object.entries(examples).map(([file, text]) => ({ file, text }))
-      expectAppTestsPass(
-        files.filter(({ file }) => /^(vitest\.config\.js|test-setup\.js|.*\.jsx)$/.test(file))
-      )
+      expectAppTestsPass(files.filter(({ file }) => /\.jsx?$/.test(file)))
     })
 
     describe('its clients of the HTTP port', () => {

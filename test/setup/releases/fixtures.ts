@@ -135,10 +135,10 @@ export const compatibleReleases: readonly Release[] = releases.filter(
 
 /**
  * The releases whose clusters and browser databases this run starts, which takes seconds each. Those
- * of 30c5d83 and a7f23a8 have the format of 71fb525, so only `npm test -- --long` starts them.
+ * from 30c5d83 on have the format of 71fb525, so only `npm test -- --long` starts them.
  */
 export const startedReleases: readonly Release[] = releases.filter(
-  ({ name }) => isLong || !['30c5d83', 'a7f23a8'].includes(name)
+  ({ name }) => isLong || !['30c5d83', 'a7f23a8', '1176e24'].includes(name)
 )
 
 export function newestRelease(): Release {
