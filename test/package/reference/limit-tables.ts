@@ -73,6 +73,7 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   ],
   Storage: [
     'keysMaxDefault',
+    'spareKeysMax',
     'browserStorageBytesMaxDefault',
     'keptBytesMaxDefault',
     'keptBytesMaxInBrowser',
