@@ -147,6 +147,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/collections/data-types/data-types.ts',
     'store/collections/data-types/dot-store.ts',
     'bindings/files/reference.ts',
+    'bindings/model/server-check.ts',
     'bindings/teams/ids.ts',
     'bindings/teams/rules.ts',
     'bindings/teams/stored.ts',

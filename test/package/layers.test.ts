@@ -27,7 +27,7 @@ describe('the bindings', () => {
     const names = sourceFiles('src/bindings').flatMap(file =>
       unexportedNames(readText(file), exported)
     )
-    const ofCheck = ['areAllServersNew', 'changeOf', 'checkWrites', 'effectOf']
+    const ofCheck = ['areAllServersNew', 'changeOf', 'checkWrites', 'effectOf', 'judgeOn']
     expect([...new Set(names)].sort()).toEqual([...ofCheck, 'rebased'])
   })
 

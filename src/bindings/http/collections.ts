@@ -11,6 +11,7 @@ import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
+import { checkOf, type Check } from './checked-writes.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'
 import { eventsReply } from './events.ts'
 import { exactly } from './exact-codec.ts'
@@ -51,7 +52,7 @@ export async function getEntry(call: Call): Promise<Reply> {
 }
 
 export async function putEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key, context } = writableOf(call, true)
+  const { collection, kind, id, key, context } = await writableOf(call, true)
   if (context === undefined) mustGrantKey(call.login, key, 'read')
   mustBeWholeValue(call.request)
   const body = await call.body()
@@ -69,7 +70,7 @@ export async function putEntry(call: Call): Promise<Reply> {
 }
 
 export async function patchEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key } = writableOf(call, false)
+  const { collection, kind, id, key } = await writableOf(call, false)
   const of = call.settings.collections.get(call.target.text('collection'))?.of
   const type = of !== undefined && 'inner' in of ? of.inner : of
   mustGrantKey(call.login, key, 'read')
@@ -92,7 +93,7 @@ export async function patchEntry(call: Call): Promise<Reply> {
 }
 
 export async function deleteEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key, context } = writableOf(call, true)
+  const { collection, kind, id, key, context } = await writableOf(call, true)
   mustGrantKey(call.login, key, 'read')
   const { options } = call.target
   const { existed, durable } = await (kind === 'data type'
@@ -125,7 +126,7 @@ function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promis
   })
 }
 
-function opened({ peer, request, settings, target }: Call): Opened {
+function opened({ peer, request, settings, target }: Call, check?: Check): Opened {
   const name = target.text('collection')
   const options = settings.collections.get(name)
   // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
@@ -133,7 +134,10 @@ function opened({ peer, request, settings, target }: Call): Opened {
     options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
   const collection = target
     .groups()
-    .reduce((outer, group) => outer.in(group), peer.collection(name, used))
+    .reduce(
+      (outer, group) => outer.in(group),
+      peer.collection(name, check ? { ...used, check } : used)
+    )
   return {
     collection,
     kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type'
@@ -146,10 +150,10 @@ function entryOf(call: Call): OpenedEntry {
   return { collection, kind, id, key: keyBytes([collection.list, id]) }
 }
 
-function writableOf(
+async function writableOf(
   call: Call,
   takesContext: boolean
-): OpenedEntry & { readonly context: string | undefined } {
+): Promise<OpenedEntry & { readonly context: string | undefined }> {
   const [entry, context] = [entryOf(call), contextOf(call)]
   mustGrantKey(call.login, entry.key, 'write')
   if (entry.kind === 'untyped') {
@@ -168,7 +172,8 @@ function writableOf(
       'ERR_OPTIONS',
       'This write takes no Dynamesh-Context: it is made to the entry as it is now.'
     )
-  return { ...entry, context }
+  const check = await checkOf(call, entry.key)
+  return { ...entry, ...(check && opened(call, check)), context }
 }
 
 function writeReply(kind: Opened['kind'], result: PutResult): Reply {

@@ -8,6 +8,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes, partBytes } from '../../support/key-input.ts'
 import { contextOf, type Call } from './call.ts'
+import { checkOf } from './checked-writes.ts'
 import { eventsReply } from './events.ts'
 import { itemRow, siblingsJson } from './items.ts'
 import { mustGrantKey, mustGrantList } from './login.ts'
@@ -40,6 +41,8 @@ export async function putKey(call: Call): Promise<Reply> {
   const key = keyOf(call)
   mustGrantKey(call.login, key, 'write')
   const value = await call.body()
+  const check = await checkOf(call, key)
+  check?.({ value, expiresAt: call.target.options.expiresAt })
   // A write gets no signal. If its client leaves, it is better finished than left in doubt.
   const result = await call.adding(key, () =>
     call.peer.put(key, contextOf(call), value, call.target.options)
@@ -50,6 +53,8 @@ export async function putKey(call: Call): Promise<Reply> {
 export async function deleteKey(call: Call): Promise<Reply> {
   const key = keyOf(call)
   mustGrantKey(call.login, key, 'write', 'read')
+  const check = await checkOf(call, key)
+  check?.({})
   const { existed, durable, context } = await call.peer.delete(
     key,
     contextOf(call),

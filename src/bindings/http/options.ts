@@ -3,6 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { TicketGrant, TicketLimits } from '../../store/api/access.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { checkedRules, declaredRules, type TeamRules } from '../teams/rules.ts'
 import { HiddenValueError } from './hidden-values.ts'
 
 /**
@@ -46,6 +47,12 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
   readonly collections?:
     | { readonly [Name in keyof Values]: CollectionOptions<Values[Name]> }
     | undefined
+  /**
+   * The result of `defineModel`, whose collections count like those above. Its roles hold if the peer
+   * is that of `startServer` or `serveTeams`, and the grants are theirs.
+   * @default none
+   */
+  readonly model?: TeamRules | undefined
   /**
    * Other sites whose pages may send requests, with their visitors' cookies, such as
    * `'https://app.example'`.
@@ -93,6 +100,7 @@ export function settingsOf(options: unknown): Settings {
     'login',
     'path',
     'collections',
+    'model',
     'origins',
     'streamsMax',
     'loginCheckMs',
@@ -130,11 +138,16 @@ export function settingsOf(options: unknown): Settings {
     loginCheckMs: reader.integer('loginCheckMs', 15_000, 1, hourMs),
     clientTimeoutMs: reader.integer('clientTimeoutMs', 60_000, 1, hourMs)
   }
+  const model = declaredRules(reader)
   reader.finish()
+  const ofModel = (model && checkedRules(model).model?.plainOptions()) ?? []
   return {
     ...numbers,
     path: new URL(`http://host${path as string}`).pathname.replace(/\/+$/, ''),
-    collections: new Map(Object.entries(collections as Record<string, CollectionOptions<unknown>>)),
+    collections: new Map([
+      ...ofModel,
+      ...Object.entries(collections as Record<string, CollectionOptions<unknown>>)
+    ]),
     origins,
     onError: onError as Settings['onError']
   }

@@ -57,6 +57,8 @@ export interface CheckedModel {
   readonly collections: ReadonlyMap<string, CheckedCollection>
   readonly revision: number
   open(peer: Peer): OpenModel
+  /** The collections that a writer without keys and without limits can open, as a command does. */
+  plainOptions(): ReadonlyMap<string, CollectionOptions<unknown>>
   /** What the limits of a role say. Its grants are asked elsewhere. */
   allows(collection: string, user: string, role: string | undefined, question: Question): boolean
 }

@@ -1,13 +1,12 @@
 /** The collections of a model on one peer. Each checks a write at its call, as the server will. */
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { StoreError } from '../../core/errors.ts'
-import type { Collection, CollectionOptions, EntryCheck } from '../../store/api/collections.ts'
+import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { SiblingInfo } from '../../store/api/requests.ts'
-import { listOf, teamOfName, userGroup } from '../teams/ids.ts'
+import { listOf, userGroup } from '../teams/ids.ts'
 import { checkedRules, type TeamRules } from '../teams/rules.ts'
 import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
-import { breachOf, judgedWrite, misfitOf } from './judge.ts'
+import { optionsOf } from './entry-check.ts'
 import type { Asking, ModelCollections } from './types.ts'
 
 type Keys = Parameters<NonNullable<CheckedCollection['encrypted']>>[1]
@@ -53,44 +52,23 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
   }
 
   function open(collection: CheckedCollection, group: string | undefined): object {
-    const { name, scope, options, schema, encrypted } = collection
+    const { name, scope, encrypted } = collection
     const team = scope === 'team' ? group : undefined
     const can: Asking<unknown>['can'] = (verb, entry, field) =>
       model.page?.can(team, name, { verb, entry, field }) ?? true
+    const options = optionsOf(
+      collection,
+      () => model.page && { ...model.page, peerId: peer.peerId }
+    )
     if (options === undefined)
       return { list: group === undefined ? name : listOf(name, group), can }
-    const openWith = (more: CollectionOptions<unknown>): object => {
-      const check = checkOf(collection)
-      const whole: Collection<unknown> = peer.collection(name, { ...options, ...more, check })
+    const openWith = (more?: CollectionOptions<unknown>): object => {
+      const whole: Collection<unknown> = peer.collection(name, { ...options, ...more })
       return Object.assign(group === undefined ? whole : whole.in(group), { can })
     }
-    // An entry of a data type is shown although it breaks the schema, so that a user can mend it. A
-    // codec has nothing but the schema to say what its values are.
-    if (encrypted === undefined) return openWith(options.of === undefined ? { schema } : {})
+    if (encrypted === undefined) return openWith()
     const [option, inner] = options.of ? ['of', options.of] : ['codec', options.codec]
     return (keys: Keys) => openWith({ [option]: encrypted(inner as never, keys) })
-  }
-
-  function checkOf(collection: CheckedCollection): EntryCheck {
-    return ({ list, id, siblings, value, expiresAt }) => {
-      const written = unsent(value)
-      const setsExpiry = Number.isFinite(expiresAt)
-      const change = { before: siblings ?? [], after: [written], written }
-      const write = judgedWrite({ ...change, collection, id, peerId: peer.peerId, setsExpiry })
-      const { page } = model
-      const role = collection.scope === 'team' ? page?.roleIn(teamOfName(list) ?? '') : undefined
-      const limits = page && collection.limits.get(role)
-      // A put of a codec names what it replaces by a context, so only the server can tell an edit.
-      const isKnown = siblings !== undefined || value === undefined
-      let reason: string | undefined
-      try {
-        reason = misfitOf(write)
-        if (limits && isKnown) reason ??= breachOf(write, limits, { user: page.user, role })
-      } catch (cause) {
-        throw rejection(collection, 'The rule for this change has failed.', cause)
-      }
-      if (reason !== undefined) throw rejection(collection, reason)
-    }
   }
 
   const model: OpenModel = {
@@ -103,22 +81,4 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
     everyone: groupOf('public')
   }
   return model
-}
-
-function rejection({ name }: CheckedCollection, reason: string, cause?: unknown): StoreError {
-  const message = `Nothing was written to ${name}. ${reason}`
-  return new StoreError('ERR_REJECTED', message, { details: { reason }, cause })
-}
-
-function unsent(value: Uint8Array | undefined): SiblingInfo {
-  const unknown = { text: undefined, writer: undefined, expiresAt: undefined }
-  return {
-    ...unknown,
-    value,
-    writerReplica: '',
-    wallTimeMs: 0,
-    hybridTime: 0,
-    requestId: '',
-    dot: ''
-  }
 }

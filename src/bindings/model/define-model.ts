@@ -14,6 +14,7 @@ import {
 } from '../teams/rules.ts'
 import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
 import { openModel } from './collections.ts'
+import { optionsOf } from './entry-check.ts'
 import { limitsAllow, limitsOf } from './limits.ts'
 import type { CollectionDeclaration, CollectionsOf, Model, ModelDeclaration } from './types.ts'
 
@@ -119,6 +120,13 @@ function modelOf(collections: CheckedModel['collections'], revision: number): Ch
       opened.set(peer, open)
       return open
     },
+    plainOptions: () =>
+      new Map(
+        [...collections].flatMap(([name, collection]) => {
+          const options = collection.encrypted ? undefined : optionsOf(collection)
+          return options === undefined ? [] : [[name, options]]
+        })
+      ),
     allows: (collection, user, role, question) => {
       const limits = collections.get(collection)?.limits.get(role)
       return limits === undefined || limitsAllow(limits, { user, role }, question)

@@ -49,6 +49,11 @@ const configFlags: Flags = {
     value: 'FILE',
     help: 'With --authority: file with the output of `dynamesh ticket`. It is read again before the ticket expires.'
   },
+  model: {
+    kind: 'text',
+    value: 'FILE',
+    help: "The module that exports the app's model. It is run, and each write of a page is checked by it. Without it, a server takes no write from the pages of an app that has a model."
+  },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
   'ws-port': {
     ...portFlag,
@@ -178,12 +183,19 @@ export const startCommand: Command = {
     await checkMetricsPort(invocation)
     const options = await peerOptions(invocation, terminal, data)
     const http = await checkedHttpPort(invocation, terminal, options)
+    const file = invocation.text('model')
+    const enforce =
+      file === undefined
+        ? undefined
+        : await (await import('../start/model.ts')).enforcing(terminal, file)
     if (invocation.list('join').length > 0 && tellsNews(invocation)) terminal.note('joining…')
     // The data folder holds the peer's private key: nobody else may read what is made in it.
     if (process.platform !== 'win32') process.umask(0o077)
     // Imported late: reading the flags and printing help need not wait for libp2p.
     const { createPeer } = await import('../../entry/nodejs.ts')
-    await serve(await createPeer(options), data, http, invocation, terminal)
+    const peer = await createPeer(options)
+    enforce?.(peer)
+    await serve(peer, data, http, invocation, terminal)
     return exitCode.ok
   }
 }

@@ -48,6 +48,7 @@ export class EntryFormat {
   readonly type: DataType<unknown> | undefined
   readonly #name: EntryName
   readonly #format: Format<unknown>
+  readonly #check: CollectionOptions<unknown>['check']
 
   /** Encryption binds an entry to its `cluster` and its name. */
   constructor(options: CollectionOptions<unknown>, cluster: string, name: EntryName) {
@@ -58,6 +59,7 @@ export class EntryFormat {
         : dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
     this.type = options.of && plain(options.of)
     this.#name = name
+    this.#check = options.check
     this.#format = isEncrypted(coding)
       ? coding.wrap(inner, { peer: { cluster }, random }, name)
       : inner
@@ -97,6 +99,8 @@ export class EntryFormat {
     )
     const bytes = this.#format.write(siblings, value, writer)
     mustFit(bytes.length)
+    const [list, id] = this.#name
+    this.#check?.({ list, id, siblings, value: bytes, expiresAt: undefined })
     // A set that is given in another order is the same set.
     return exists && this.#isSame(before.value, this.read([siblingOf(bytes)]).value)
       ? undefined

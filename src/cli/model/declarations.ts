@@ -1,86 +1,43 @@
-/**
- * Finds the collections in the exports of an app's model. A function such as
- * `(peer, board) => peer.collection('cards', { of: card }).in(board)` is called with a stand-in for
- * the peer, which notes what it is asked for, and can neither read nor write.
- */
-import { checkedRules, type CheckedRules, type TeamRules } from '../../bindings/teams/rules.ts'
+/** The collections that the exports of an app's module declare. */
+import { checkedKey, type CheckedRules } from '../../bindings/teams/rules.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 
 /** A collection, or some of its groups, with the options that the app opens it with. */
 export interface Declaration {
   /** The name of the export, for messages. */
   readonly source: string
-  /** The collection's name and its groups. Where a function takes an argument, there is `anyText`. */
+  /** The collection's name and its groups. Where any group will do, there is `anyText`. */
   readonly parts: readonly string[]
   readonly options: CollectionOptions<unknown>
 }
 
-/** What a function gets for each argument after the peer. No name of an app has this character. */
+/** Stands for any group. No name of an app has this character. */
 export const anyText = '\u{10FFFF}'
 
-export function declarationsIn(exports: object): readonly Declaration[] {
-  return Object.entries(exports).flatMap(([source, value]: [string, unknown]) => {
-    if (opensCollections(value)) return openedBy(source, value)
-    // This is the form that `dynamesh start --http-collections` takes.
-    if (source !== 'collections') return []
-    return Object.entries(Object(value) as object).flatMap(([name, options]: [string, unknown]) =>
-      isOptions(options) ? { source, parts: [name], options } : []
-    )
-  })
+/** The results of `defineModel`, under any names. */
+export function modelsIn(exports: object): readonly CheckedRules[] {
+  const all = Object.values(exports).map(
+    value => Reflect.get(Object(value), checkedKey) as CheckedRules | undefined
+  )
+  return [...new Set(all)].filter(rules => rules !== undefined)
 }
 
-/** The result of `defineTeams`, under any name. An export with roles is the likeliest. */
-export function rulesIn(exports: object): CheckedRules | undefined {
-  for (const section of ['roles', 'private', 'public'])
-    for (const value of Object.values(exports))
-      try {
-        if (section in Object(value)) return checkedRules(value as TeamRules)
-      } catch {
-        // It is something else that has such a field.
-      }
-  return undefined
+export function declaredBy({ model }: CheckedRules): readonly Declaration[] {
+  return [...(model?.plainOptions() ?? [])].map(([name, options]) => ({
+    source: 'model',
+    parts: model?.collections.get(name)?.scope === 'public' ? [name] : [name, anyText],
+    options
+  }))
 }
 
-type Opener = (peer: unknown, ...others: readonly string[]) => unknown
-
-/**
- * A module may also export `sendMail` or `dropTables`, and those must not run. So a function is
- * called only if it is not async, and its text calls `collection` or begins with a parameter `peer`.
- */
-function opensCollections(value: unknown): value is Opener {
-  if (typeof value !== 'function') return false
-  const text = Function.prototype.toString.call(value)
-  if (/^(async|class)\b/.test(text)) return false
-  return /\.collection\b|^(function\b[^(]*)?[\s(]*peer\b/.test(text)
+/** An export `collections` has the form that `dynamesh start --http-collections` takes. */
+export function listedIn(exports: object): readonly Declaration[] {
+  const collections = Object(Reflect.get(exports, 'collections')) as object
+  return Object.entries(collections).flatMap(([name, options]: [string, unknown]) =>
+    isOptions(options) ? { source: 'collections', parts: [name], options } : []
+  )
 }
 
-function openedBy(source: string, open: Opener): readonly Declaration[] {
-  const found = new Set<Declaration>()
-  const collection = (declaration: Declaration): object => {
-    found.add(declaration)
-    return {
-      in: (group: unknown) => {
-        found.delete(declaration)
-        const part = typeof group === 'string' ? group : anyText
-        return collection({ ...declaration, parts: [...declaration.parts, part] })
-      }
-    }
-  }
-  const peer = {
-    collection: (name: unknown, options: unknown) =>
-      typeof name === 'string' && isOptions(options)
-        ? collection({ source, parts: [name], options })
-        : undefined
-  }
-  try {
-    const result = open(peer, ...Array.from({ length: open.length - 1 }, () => anyText))
-    if (result instanceof Promise) result.catch(() => undefined)
-  } catch {
-    // It wants more than the stand-in has, or a key for `encrypted`. What it has opened counts.
-  }
-  return [...found]
-}
-
-function isOptions(options: unknown): options is CollectionOptions<unknown> {
+export function isOptions(options: unknown): options is CollectionOptions<unknown> {
   return 'of' in Object(options) || 'codec' in Object(options)
 }

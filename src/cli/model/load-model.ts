@@ -1,19 +1,20 @@
-/** `--model FILE`: runs the module in which an app opens its collections. */
+/** `--model FILE`: runs the module that has an app's model. */
 import { access } from 'node:fs/promises'
 import modules, { type ResolveHookSync } from 'node:module'
 import { pathToFileURL } from 'node:url'
+import type { CheckedRules } from '../../bindings/teams/rules.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Flags, Invocation } from '../invocation/command.ts'
 import { namedPath, reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { declarationsIn, rulesIn } from './declarations.ts'
+import { declaredBy, listedIn, modelsIn } from './declarations.ts'
 import { Model } from './model.ts'
 
 export const modelFlags: Flags = {
   model: {
     kind: 'text',
     value: 'FILE',
-    help: "The app's module that opens its collections, such as model.ts. It is run. Default: the variable DYNAMESH_MODEL."
+    help: "The module that exports the app's model, such as model.ts. It is run. Default: the variable DYNAMESH_MODEL."
   }
 }
 
@@ -25,12 +26,37 @@ export async function modelOf(
   const file = invocation.text('model') ?? (terminal.environment['DYNAMESH_MODEL'] || undefined)
   if (file === undefined) return undefined
   const exports = await exportsOf(namedPath(terminal, file), file)
-  const declarations = declarationsIn(exports)
+  const rules = onlyModelIn(exports, file)
+  if (rules !== undefined) {
+    // A model has no keys, so the module may add its encrypted collections.
+    const withKeys = listedIn(exports).filter(
+      ({ parts: [name = ''] }) => rules.model?.collections.get(name)?.encrypted !== undefined
+    )
+    return new Model(file, [...declaredBy(rules), ...withKeys], rules)
+  }
+  const { openedIn, rulesIn } = await import('./earlier-models.ts')
+  const declarations = [...listedIn(exports), ...openedIn(exports)]
   if (declarations.length > 0) return new Model(file, declarations, rulesIn(exports))
   throw new StoreError(
     'ERR_CONFIG',
-    `${file} opens no collection. It should export functions like: export const tasksOf = peer => peer.collection('tasks', { of: task }).`
+    `${file} opens no collection. It should export a model, like: export const model = defineModel({ collections, roles }).`
   )
+}
+
+/** The model that a server checks writes by. Throws `ERR_CONFIG`. */
+export async function serversModelIn(terminal: Terminal, file: string): Promise<CheckedRules> {
+  const rules = onlyModelIn(await exportsOf(namedPath(terminal, file), file), file)
+  if (rules !== undefined) return rules
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} exports no result of defineModel. Only such a model has rules that a server can check.`
+  )
+}
+
+function onlyModelIn(exports: object, file: string): CheckedRules | undefined {
+  const [first, second] = modelsIn(exports)
+  if (second === undefined) return first
+  throw new StoreError('ERR_CONFIG', `${file} exports several models. Name a module that has one.`)
 }
 
 async function exportsOf(path: string, file: string): Promise<object> {

@@ -7,7 +7,7 @@ import { anyText, type Declaration } from './declarations.ts'
 import { listOfParts, partsOfList } from './list-name.ts'
 
 export class Model {
-  /** Both are `undefined` unless the module exports the rules of `defineTeams`. */
+  /** Both are `undefined` unless the module exports a model, or the rules of `defineTeams`. */
   readonly teamCollections: readonly string[] | undefined
   readonly privateCollections: readonly string[] | undefined
   readonly #file: string

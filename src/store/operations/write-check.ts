@@ -1,13 +1,51 @@
 /** What a back end needs of its peer to check the writes of clients (`core/write-check.ts`). */
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Judge } from '../../core/write-check.ts'
+import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import type { Grant } from '../../core/members/grants.ts'
+import { unknownDot } from '../../core/versions/dot.ts'
+import { emptyRecord, expiring, type Sibling } from '../../core/versions/record.ts'
+import type { Judge, Verdict } from '../../core/write-check.ts'
 import { verdictsSince } from '../../protocol/wire/versions.ts'
+import type { EntryWrite } from '../api/collections.ts'
 import type { Peer } from '../api/peer.ts'
-import { runOf } from '../service/direct-link.ts'
+import type { SiblingInfo } from '../api/requests.ts'
+import { linkOf, runOf } from '../service/direct-link.ts'
 
 /** From now on, the peer asks `judge` before it coordinates the put of a client. */
 export function checkWrites(peer: Peer, judge: Judge | undefined): void {
   runOf(peer).options.writeCheck.judge = judge
+}
+
+type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {
+  readonly siblings: readonly SiblingInfo[]
+}
+
+/**
+ * The peer's check, if it has one, for a write that it makes on behalf of somebody with these
+ * grants. The write replaces all `siblings`.
+ */
+export function judgeOn(
+  peer: Peer
+):
+  | ((grants: readonly Grant[], key: Uint8Array, write: OwnWrite) => Verdict | undefined)
+  | undefined {
+  const judge = linkOf(peer)?.options.writeCheck.judge
+  if (judge === undefined) return undefined
+  const siblingOf = (info: Partial<SiblingInfo>, counter: number): Sibling<Uint8Array> => ({
+    dot: { actor: unknownDot.actor, counter },
+    request: (info.requestId ?? '') as RequestId,
+    wallTime: info.hybridTime ?? 0,
+    clusterMs: 0,
+    value: info.value,
+    superseded: [],
+    ...(Number.isFinite(info.expiresAt) && expiring(info.expiresAt ?? 0))
+  })
+  return (grants, key, { siblings, ...write }) => {
+    const written = siblingOf(write, siblings.length)
+    const before = { ...emptyRecord, siblings: siblings.map(siblingOf) }
+    const after = { ...emptyRecord, siblings: [written] }
+    const client = peer.peerId as PeerId
+    return judge({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
+  }
 }
 
 /** A server that is down still has the release with which it was last seen. */

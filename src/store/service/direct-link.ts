@@ -26,6 +26,9 @@ import { serviceOf, type Service } from './service.ts'
 
 const links = new WeakMap<Peer, DirectLink>()
 
+/** `undefined` for a peer that tabs share. */
+export const linkOf = (peer: Peer): Link | undefined => links.get(peer)
+
 /** The current run of a peer of this thread, for operators' tools. */
 export function runOf(peer: Peer): Run {
   const link = links.get(peer)

@@ -6,7 +6,7 @@ import type { Questions } from '../../../src/cli/console/questions.ts'
 import { consoleAnswer, type Change } from '../../../src/cli/console/routes.ts'
 import { pageServer } from '../../../src/cli/demo/page-server.ts'
 import { behindPass } from '../../../src/cli/demo/pass.ts'
-import { declarationsIn } from '../../../src/cli/model/declarations.ts'
+import { openedIn } from '../../../src/cli/model/earlier-models.ts'
 import { Model } from '../../../src/cli/model/model.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
@@ -24,7 +24,7 @@ async function openConsole(mayEdit = true) {
   const answer = consoleAnswer({
     access: await controlClient(folder),
     cluster: peer.cluster,
-    model: new Model('model.ts', declarationsIn(exports)),
+    model: new Model('model.ts', openedIn(exports)),
     mayEdit,
     onChange: change => changes.push(change)
   })

@@ -15,9 +15,10 @@ install -d -o dynamesh -m 700 /etc/dynamesh /var/lib/dynamesh
 echo '{
   "cluster": "$cluster", "authority": ["$authority"], "ticketFile": "/etc/dynamesh/ticket",
   "host": "$server", "proxy": ["$network"], "metricsPort": 4303, "metricsHost": "$server",
-  "join": ["https://$domain/mesh"]
+  "join": ["https://$domain/mesh"], "model": "/etc/dynamesh/model.mjs"
 }' > /etc/dynamesh/config.json
 END
+send_model $server
 
 # The app's machine signs the ticket, so the key does not leave it.
 id=$(on $server id | tr -cd '[:alnum:]')

@@ -18,6 +18,13 @@ rm -rf /opt/my-app.last
 mv /opt/my-app.next /opt/my-app
 END
 
+# The servers get the model before the pages do, one at a time.
+for server in $servers; do
+  send_model $server && ssh root@$server "systemctl restart dynamesh &&
+    curl -fs --retry 60 --retry-delay 1 --retry-all-errors http://$server:4303/ready" ||
+    echo "$server lacks the new model. When it is back, deploy again." >&2
+done
+
 if [ -n "$1" ]; then
   ssh root@$web install -o my-app -m 400 /dev/stdin /var/lib/my-app.tar.gz < "$1"
   app restore /var/lib/my-app.tar.gz

@@ -1,0 +1,18 @@
+/** `dynamesh start --model`: the server checks each write of a client by the app's model. */
+import { judgeOf } from '../../bindings/model/server-check.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { checkWrites } from '../../store/operations/write-check.ts'
+import { printable } from '../../support/escape.ts'
+import { serversModelIn } from '../model/load-model.ts'
+import { reason } from '../terminal/named-file.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+/** To be called before the peer joins: a start that fails afterwards leaves a member behind. */
+export async function enforcing(terminal: Terminal, file: string): Promise<(peer: Peer) => void> {
+  const rules = await serversModelIn(terminal, file)
+  const onError = (error: unknown): void =>
+    terminal.note(
+      `warning: a function of ${file} has thrown, so a write was refused: ${printable(reason(error))}`
+    )
+  return peer => checkWrites(peer, judgeOf(rules, onError))
+}
