@@ -343,6 +343,7 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
         client,
         { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] },
         {
+          admits: () => true,
           hints: record => ringPeer.member?.hints.store([ada], key, record),
           minted: () => [],
           refused: ignore,
