@@ -23,12 +23,12 @@ describe('the source as it is', () => {
 describe('the bindings', () => {
   const exported = readText('src/entry/public.ts')
 
-  test('import from the store only what users can, one pure function, and the check of writes', () => {
+  test('import from the store only what users can, two pure functions, and the check of writes', () => {
     const names = sourceFiles('src/bindings').flatMap(file =>
       unexportedNames(readText(file), exported)
     )
     const ofCheck = ['areAllServersNew', 'changeOf', 'checkWrites', 'effectOf', 'judgeOn']
-    expect([...new Set(names)].sort()).toEqual([...ofCheck, 'rebased'])
+    expect(new Set(names)).toEqual(new Set([...ofCheck, 'rebased', 'copyWithoutMinusZero']))
   })
 
   test('a planted import of an inner name is found', () => {

@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
-import { putError } from '../requests/results.ts'
+import { textOf } from '../../support/text.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { asWithdrawn, Refused, Waiting, type RefusalReason } from './entry-state.ts'
@@ -49,12 +49,12 @@ export class FailedWrites {
   }
 
   /** Each attempt of each write gets the same answer, and the app needs it once. */
-  #tellOfDeferral(outcome: PutOutcome): void {
-    const { code, message } = putError(outcome)
+  #tellOfDeferral({ reason = new Uint8Array() }: PutOutcome): void {
+    const message = `A write waits on this device, because no server takes it yet. ${textOf(reason)}`
     if (message === this.#lastDeferral) return
     this.#lastDeferral = message
     this.#parts.options.logger.warn(message)
-    this.#parts.events.emit('error', { code, message, outcome: 'indeterminate' })
+    this.#parts.events.emit('error', { code: 'ERR_DEFERRED', message, outcome: 'indeterminate' })
   }
 
   /**
