@@ -3,13 +3,13 @@
  * server asks again. Each function gives a reason for the user, or `undefined` if the write may go.
  * They throw what the app's own functions throw.
  */
-import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { DataType } from '../../store/api/data-types.ts'
-import { effectOf } from '../../store/collections/write-effect.ts'
+import { differsIn, effectOf } from '../../store/collections/write-effect.ts'
 import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../support/same-data.ts'
 import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
 import { defaultsOf, hasField, objectionOf, type Who } from './limits.ts'
+import { newIssueOf } from './schema-issues.ts'
 
 export interface JudgedWrite extends EntryChange {
   readonly collection: CheckedCollection
@@ -52,38 +52,17 @@ export function misfitOf({ collection, before, written, effect }: JudgedWrite): 
   if (effect === undefined) return undefined
   const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)
   if (misfit !== undefined) return `${named(misfit.path)} does not fit its type.`
-  const issues = issuesIn(schema, effect.after())
-  if (issues.length === 0) return undefined
-  const was = effect.before()
-  const earlier = new Set(
-    (was === undefined ? [] : issuesIn(schema, was)).map(({ path }) => path[0])
-  )
-  const issue = issues.find(
-    ({ path: [field] }) =>
-      field === undefined || !earlier.has(field) || differsIn(field, was, effect.after())
-  )
+  const issue = schema && newIssueOf(schema, effect)
   return (
     issue && (issue.path.length === 0 ? issue.message : `${named(issue.path)}: ${issue.message}`)
   )
 }
 
-function issuesIn(
-  schema: StandardSchemaV1 | undefined,
-  value: unknown
-): readonly { readonly path: readonly string[]; readonly message: string }[] {
-  const result = schema?.['~standard'].validate(value) ?? { value }
-  if ('then' in result) {
-    result.then(undefined, () => undefined)
-    throw new TypeError('The schema of a collection must not be asynchronous.')
-  }
-  return (result.issues ?? []).map(({ path = [], message }) => ({
-    path: Array.from(path, step => String(typeof step === 'object' ? step.key : step)),
-    message
-  }))
-}
-
-const differsIn = (field: string, before: unknown, after: unknown): boolean =>
-  !isSameData(Reflect.get(Object(before), field), Reflect.get(Object(after), field))
+/** Ben edits a job offline, and meanwhile Ada deletes it. To him, his write is no add. */
+const againstAnyAdd = ({ before }: JudgedWrite): string =>
+  before.length === 0
+    ? 'You may not add an entry here.'
+    : 'This entry has been deleted, and you may not add it again.'
 
 /** Ask {@link misfitOf} first, since this needs a value that can be read. */
 export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
@@ -109,7 +88,7 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
       ? undefined
       : Object.keys(after as object).find(name => !fields.has(name) && differsIn(name, from, after))
   const againstAdd = (): string | undefined => {
-    if (limits.add === undefined) return 'You may not add an entry here.'
+    if (limits.add === undefined) return againstAnyAdd(write)
     const field = firstClosed(limits.add, type && defaultsOf(type))
     return field === undefined ? ask(undefined, after) : `You may not set the field ${field}.`
   }

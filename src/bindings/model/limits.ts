@@ -72,7 +72,12 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
     verb === 'add' ? undefined : value,
     verb === 'delete' ? undefined : value
   ]
-  return objectionOf(limits, { ...who, id, before, after }) === undefined
+  try {
+    return objectionOf(limits, { ...who, id, before, after }) === undefined
+  } catch {
+    // The write would be refused, and its error has the cause. One entry must not stop a render.
+    return false
+  }
 }
 
 /** The reason that `if` gives, or `undefined` if it allows the change. Throws what `if` throws. */

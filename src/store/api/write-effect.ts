@@ -21,6 +21,8 @@ export interface WriteEffect {
   before(): unknown
   isReadable(): boolean
   after(): unknown
+  /** The values that a reader's schema will meet. With a codec, the written one is among them. */
+  valuesToFit(): readonly unknown[]
   /** The `version` of the written value. */
   version(): number
   /** Those that the write brings. */

@@ -222,6 +222,11 @@ const trial: Edit = {
   upgraders: new Map()
 }
 
+/** A value as it is read once it is stored. A set is sorted then. */
+export function asStored<Value>(type: DataType<Value>, value: Value): Value {
+  return type.read(type.write(emptyNode, value, trial))
+}
+
 /** The result of `upgrade`, if it fits the type. */
 function fitting<Value>(type: DataType<Value>, upgraded: Value, fromVersion: number): Value {
   try {

@@ -3,23 +3,27 @@ import { formatDot } from '../../core/versions/dot.ts'
 import { maximalSiblings } from '../../core/versions/record.ts'
 import type { CheckedWrite } from '../../core/write-check.ts'
 import type {
+  Codec,
   CodecCollectionOptions,
   CollectionOptions,
   DataTypeCollectionOptions
 } from '../api/collections.ts'
 import type { SiblingInfo } from '../api/requests.ts'
-import type { EntryChange, WriteEffect } from '../api/write-effect.ts'
+import type { EntryChange, Misfit, WriteEffect } from '../api/write-effect.ts'
 import { siblingInfo } from '../requests/read-results.ts'
 import { deviceOf } from './data-types/actors.ts'
 import { bytesOfNotes, misfitsIn, speaksForOthers, statedFields } from './data-types/audit.ts'
-import { decodeStore } from './data-types/dot-store.ts'
-import { codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
+import { decodeStore, isSameJson, type DotStore } from './data-types/dot-store.ts'
+import { asStored, codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
+import { json } from './json-codec.ts'
 
 type Siblings = readonly SiblingInfo[]
 
 /** All notes together stay below this (`data-types/README.md`, "Sizes"). */
 const notesBytesMax = 160_000
 const unknownWriters = { ofReplica: () => undefined }
+const anyJson = json<unknown>()
+const wholeValue: Misfit = { isUnknown: false, path: [] }
 const noText = (): undefined => undefined
 
 export function changeOf({ before, after, written }: CheckedWrite): EntryChange {
@@ -58,15 +62,20 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
           .value
     )
   }
-  if (of === undefined)
+  if (of === undefined) {
+    const codec = plain((options as CodecCollectionOptions<unknown>).codec)
+    const alone = once(() => format.read([written]).values)
     return {
       ...values,
+      // A misfit that the merge passes over would still make each update of the entry fail.
+      valuesToFit: () => [...alone(), values.after()],
       version: () => version,
-      misfits: () => [],
+      misfits: once(() => (alone().every(value => encodes(codec, value)) ? [] : [wholeValue])),
       statedFields: () => [],
       speaksForOthers: () => false,
       bytesBeyond: () => bytes.length
     }
+  }
   const [type, mayUpgrade] = [plain(of), upgrade !== undefined]
   const was = once(() => {
     const merged = format.merge(readable(change.before))
@@ -75,13 +84,27 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
   const afterBytes = once(() => format.merge(afterSiblings()) as Uint8Array)
   const willBe = once(() => decodeStore(afterBytes()))
   const own = once(() => decodeStore(bytes))
+  // What `upgrade` returns must compare as equal to what an upgrading write stores of it.
+  const comparable = (value: unknown, store: () => DotStore | undefined): unknown =>
+    mayUpgrade && value !== undefined && (store()?.version ?? version) < version
+      ? asStored(type, value)
+      : value
+  const after = once(() => comparable(values.after(), willBe))
   return {
-    ...values,
+    isReadable: values.isReadable,
+    before: once(() => comparable(values.before(), was)),
+    after,
+    valuesToFit: () => [after()],
     version: () => own().version,
     // A stale copy may have a misfit that somebody has mended since.
-    misfits: once(() =>
-      misfitsIn(type, own().root).length === 0 ? [] : misfitsIn(type, willBe().root, was()?.root)
-    ),
+    misfits: once(() => [
+      ...(misfitsIn(type, own().root).length === 0
+        ? []
+        : misfitsIn(type, willBe().root, was()?.root)),
+      ...(encodes(anyJson, after()) || !encodes(anyJson, values.before() ?? null)
+        ? []
+        : [wholeValue])
+    ]),
     statedFields: peerId => {
       const before = was()
       return before
@@ -105,6 +128,21 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       const exempt = Math.min(notes, bytesOfNotes(willBe()), notesBytesMax)
       return Math.max(afterBytes().length, bytes.length) - exempt
     }
+  }
+}
+
+/** Compares a field of two records as their type does, to which the order of keys is no change. */
+export function differsIn(field: string, before: unknown, after: unknown): boolean {
+  return !isSameJson(Reflect.get(Object(before), field), Reflect.get(Object(after), field))
+}
+
+/** JSON reads `-0` and `1e999`, which no page can write. Each update of such an entry would fail. */
+function encodes(codec: Codec<unknown>, value: unknown): boolean {
+  try {
+    codec.encode(value)
+    return true
+  } catch {
+    return false
   }
 }
 

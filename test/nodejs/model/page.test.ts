@@ -134,7 +134,7 @@ test('an add and an edit that are made offline arrive as one, and are taken', as
 
 test.each([
   ['given to Cleo', { technician: 'cleo' }, 'This is not your job.'],
-  ['deleted', undefined, 'You may not add an entry here.']
+  ['deleted', undefined, 'This entry has been deleted, and you may not add it again.']
 ])(
   'an offline edit of a job that was %s is listed, with the reason and its text',
   async (_, changed, reason) => {
