@@ -1,8 +1,13 @@
 /**
- * `dynamesh/teams/react`: hooks for teams and their members. It needs `react`.
+ * `dynamesh/teams/react`: hooks for teams, their members and their space. It needs `react`.
  *
  * @packageDocumentation
  */
 'use client'
 
-export { useMembers, useTeams, type UseTeamsOptions } from '../bindings/teams/use-teams.ts'
+export {
+  useMembers,
+  useSpace,
+  useTeams,
+  type UseTeamsOptions
+} from '../bindings/teams/use-teams.ts'

@@ -15,6 +15,7 @@ export type {
   RoleLimits,
   SharedTexts
 } from '../bindings/model/types.ts'
+export type { Space, SpaceBounds, SpaceState } from '../bindings/space/types.ts'
 export type { Access, Verb } from '../bindings/teams/access.ts'
 export { authorOf, ownId, userGroup } from '../bindings/teams/ids.ts'
 export { teamsOf, type TeamSession } from '../bindings/teams/page.ts'

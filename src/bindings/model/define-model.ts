@@ -24,7 +24,7 @@ type Rights = ReadonlyMap<string, unknown>
 const bytesMaxDefault = 256 * 1024
 /** A team's object has its collections beside these, and `await` looks for a `then`. */
 const takenNames = new Set(
-  'id name role isNew isBeyondLimit can members invite withdraw setRole remove leave rename delete then'.split(
+  'id name role isNew isBeyondLimit can members space invite withdraw setRole remove leave rename delete then'.split(
     ' '
   )
 )
@@ -44,7 +44,7 @@ export function defineModel<
 >(
   declared: ModelDeclaration<Values, Kinds, Role, Private, Public>
 ): Model<CollectionsOf<Values, Kinds>, Role, Private, Public> {
-  const options = ['collections', 'roles', 'private', 'public', 'itemsMax', 'revision']
+  const options = ['collections', 'roles', 'private', 'public', 'itemsMax', 'space', 'revision']
   const reader = new OptionReader('model', declared, options)
   const problem: Problem = text => reader.problem('ERR_OPTIONS', text)
   const section = (given: unknown, where: string): Rights =>
@@ -95,7 +95,8 @@ export function defineModel<
     roles: Object.fromEntries([...roles].map(([role, rights]) => [role, granted(rights)])),
     private: granted(ofUser),
     public: granted(ofAll),
-    itemsMax: declared.itemsMax
+    itemsMax: declared.itemsMax,
+    space: declared.space
   } as TeamRules)
   const ofTeams = [...collections.values()].filter(({ scope }) => scope === 'team')
   const value: CheckedRules = {

@@ -8,6 +8,7 @@ import type {
   Entry
 } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
+import type { SpaceBounds } from '../space/types.ts'
 import type { Access, Verb } from '../teams/access.ts'
 
 type Keys = readonly { readonly id: string; readonly key: Uint8Array | string }[]
@@ -101,6 +102,8 @@ export interface ModelDeclaration<
   readonly public?: Named<Public, Values>
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number
+  /** Bounds on the bytes of each team and user, and on founding. @default nothing is counted */
+  readonly space?: SpaceBounds | undefined
   /**
    * For several servers: raise it with each change of the model. A server that is still behind the
    * app server then lets a write wait, where it would refuse it.

@@ -100,7 +100,7 @@ export class RunningServer {
     try {
       this.#rules = startRules(this.#host, this.#store, options)
     } finally {
-      checkWrites(this.#store.peer, this.#rules.teams?.judge)
+      checkWrites(this.#store.peer, this.#rules.teams?.enforcement.judge)
     }
     teams?.stop()
     users.stop()
@@ -123,6 +123,7 @@ export class RunningServer {
     this.#isStopped = true
     this.#rules.teams?.stop()
     this.#rules.users.stop()
+    await this.#rules.teams?.enforcement.stop()
     try {
       await this.#store.close()
     } finally {

@@ -3,6 +3,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { realSurroundings } from '../../support/surroundings.ts'
 import { reasonOf as messageOf } from '../../support/text.ts'
 import { defineAction, refuse, type ActionDefinitions } from '../actions/definition.ts'
+import { takePlace } from '../space/founding.ts'
 import { generationOf, hashOf } from './ids.ts'
 import { checkedInput, type Input } from './inputs.ts'
 import { isProof } from './invitations.ts'
@@ -35,6 +36,9 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       async decide(asked, { user, peerId, id }) {
         const [{ team }, change] = [asked, changeOf(asked, user)]
         if (typeof change === 'string') return refuse(reasonOf(change))
+        const refusal =
+          change.type === 'found' ? await takePlace(memberships, user, team) : undefined
+        if (refusal !== undefined) return refuse(reasonOf(refusal))
         const request = hashOf(JSON.stringify([user, peerId, id, asked]))
         const outcome = await memberships.agree(team, change, user, request)
         return outcome.refusal === undefined

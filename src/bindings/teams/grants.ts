@@ -45,7 +45,7 @@ export function grantsFor(
   const founded = (name: string): string =>
     listOf(name, generationPrefix(user, generation ?? 0)).slice(0, -1)
   const groups = [
-    ...(generation === undefined || rules.roles.size === 0
+    ...(generation === undefined || rules.roles.size === 0 || rules.space?.foundedMax === 0
       ? []
       : [[founded, founderRole, founderRole] as const]),
     ...teams.map(

@@ -9,8 +9,10 @@ import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
 import type { OpenModel, PageUser } from '../model/checked-model.ts'
 import { following } from '../parts/work.ts'
+import { liveSpace } from '../space/page.ts'
+import type { SpaceState } from '../space/types.ts'
 import { teamsMaxOf } from './grants.ts'
-import { newTeamId } from './ids.ts'
+import { generationOf, newTeamId, userGroup } from './ids.ts'
 import { checkedInput, type Input } from './inputs.ts'
 import { proofOf } from './invitations.ts'
 import { errorOf, errorOfReason } from './refusals.ts'
@@ -65,6 +67,7 @@ class PageTeams implements Teams, TeamParts {
   readonly #live: Live<TeamsState>
   readonly #signal: AbortSignal
   readonly #members = new Map<string, Live<MembersState>>()
+  readonly #spaces = new Map<string | undefined, Live<SpaceState>>()
   #state: TeamsState = { teams: [], isKnown: false, isFull: false, error: undefined }
   #sources: readonly unknown[] = []
 
@@ -85,11 +88,15 @@ class PageTeams implements Teams, TeamParts {
 
   readonly live: Teams['live'] = () => this.#live
 
+  readonly space: Teams['space'] = () => this.spaceOf(undefined)
+
   readonly can: Teams['can'] = (verb, collection, entry, field) =>
     canOutsideTeams(this, collection, questionOf(verb, entry, field))
 
   readonly found: Teams['found'] = async name => {
     if (this.rules.roles.size === 0) throw errorOf('no roles declared')
+    const { foundedMax = Infinity } = this.rules.space ?? {}
+    if (foundedMax === 0) throw errorOf('no founding')
     // A device that is offline at its first start has an error here, and the first generation.
     await until(
       this.#ticketed,
@@ -97,6 +104,9 @@ class PageTeams implements Teams, TeamParts {
       this.#signal
     )
     if (this.#read().isFull) throw errorOf('too many teams')
+    // Only the server knows the teams that she has founded and left.
+    const founded = this.#read().teams.filter(({ id }) => generationOf(id, this.user) !== undefined)
+    if (founded.length >= foundedMax) throw errorOf('too many founded')
     const team = newTeamId(this.user, this.#ticketed.snapshot().generation)
     await this.#send({ type: 'found', team, name })
     return team
@@ -121,6 +131,15 @@ class PageTeams implements Teams, TeamParts {
     const members = this.#members.get(team) ?? this.#liveMembers(team)
     this.#members.set(team, members)
     return members
+  }
+
+  /** Without a team, it is the space of the user's private data. */
+  spaceOf(team: string | undefined): Live<SpaceState> {
+    const [kind, id] =
+      team === undefined ? ['user' as const, userGroup(this.user)] : ['team' as const, team]
+    const space = this.#spaces.get(team) ?? liveSpace(this.#peer, this.rules.space, kind, id)
+    this.#spaces.set(team, space)
+    return space
   }
 
   #pageUser(): PageUser {

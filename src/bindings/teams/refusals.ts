@@ -33,6 +33,15 @@ const refusals = {
     'ERR_LIST_FULL',
     'This user has as many teams as one can have. Leave one first.'
   ],
+  'no founding': ['ERR_FORBIDDEN', 'In this app, users do not found teams.'],
+  'too many founded': [
+    'ERR_LIST_FULL',
+    'You have founded as many teams as one user may. One of them must be deleted first.'
+  ],
+  'founded too often': [
+    'ERR_LIST_FULL',
+    'You have founded and deleted too many teams today. Try again tomorrow.'
+  ],
   'too many invitations': [
     'ERR_LIST_FULL',
     'This team has too many open invitations. Withdraw one.'

@@ -4,6 +4,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { userOfId } from '../../support/own-id.ts'
 import { utf8Bytes } from '../../support/text.ts'
 import type { CheckedModel, Question } from '../model/checked-model.ts'
+import type { SpaceBounds } from '../space/types.ts'
 import type { Access } from './access.ts'
 import { teamLimits } from './limits.ts'
 import { errorOf } from './refusals.ts'
@@ -27,6 +28,8 @@ export interface TeamRules {
   readonly public?: Readonly<Record<string, Access | object>> | undefined
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number | undefined
+  /** Bounds on the bytes of each team and user, and on founding. @default nothing is counted */
+  readonly space?: SpaceBounds | undefined
 }
 
 type RolesOf<Rules extends TeamRules> = NonNullable<Rules['roles']>
@@ -52,6 +55,7 @@ export interface CheckedRules {
   readonly private: Accesses
   readonly public: Accesses
   readonly itemsMax: number | undefined
+  readonly space: SpaceBounds | undefined
   /** Only for the result of `defineModel`. A limited role has the access `'write'` above. */
   readonly model?: CheckedModel
 }
@@ -94,7 +98,8 @@ export function declaredRules(reader: OptionReader): TeamRules | undefined {
 }
 
 function check(rules: TeamRules): CheckedRules {
-  const reader = new OptionReader('teams', rules, ['roles', 'private', 'public', 'itemsMax'])
+  const options = ['roles', 'private', 'public', 'itemsMax', 'space']
+  const reader = new OptionReader('teams', rules, options)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
   const given = entriesOf(reader.get('roles') ?? {}, 'roles', problem)
   const adminRoles = new Set<string>()
@@ -130,8 +135,19 @@ function check(rules: TeamRules): CheckedRules {
     teamCollections,
     private: ofUser,
     public: ofAll,
-    itemsMax
+    itemsMax,
+    space: spaceOf(reader.get('space'))
   }
+}
+
+function spaceOf(given: unknown): SpaceBounds | undefined {
+  if (given === undefined) return undefined
+  const names = ['teamBytesMax', 'userBytesMax', 'publicBytesMax', 'foundedMax']
+  const reader = new OptionReader('space', given, names)
+  const most = (name: string): number => (name === 'foundedMax' ? 1000 : Number.MAX_SAFE_INTEGER)
+  const bounds = names.map(name => [name, reader.integer(name, undefined, 0, most(name))])
+  reader.finish()
+  return Object.fromEntries(bounds) as SpaceBounds
 }
 
 type Problem = (text: string) => void

@@ -1,14 +1,16 @@
 /** The teams in a back end: the grants of a user, the back end's own calls, and erasing. */
-import { isStoreError } from '../../core/errors.ts'
-import type { Judge } from '../../core/write-check.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { checkWrites } from '../../store/operations/write-check.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { restoredAtMs } from '../../support/restore-mark.ts'
 import { endingWith } from '../../support/stopping.ts'
+import type { InnerFilesHandler } from '../files/server/handler.ts'
 import { Refusal } from '../http/failures.ts'
-import { judgeOf } from '../model/server-check.ts'
+import { enforceRules, type Enforcement } from '../model/enforce.ts'
+import type { Counts } from '../space/counts.ts'
+import type { Account } from '../space/ledger.ts'
+import { spacesOf } from '../space/team-files.ts'
 import { inviting, teamActions } from './action.ts'
 import { eraseDeletedTeams, type NamesUnder } from './erasing.ts'
 import { grantsFor, teamsMaxOf } from './grants.ts'
@@ -28,8 +30,7 @@ import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 /** What `startServer` and `serveUsers` need beside the public calls. */
 export interface InnerTeamServer extends TeamServer {
   readonly memberships: Memberships
-  /** The check of the model, if there is one. */
-  readonly judge: Judge | undefined
+  readonly enforcement: Enforcement
   /**
    * `ofFile` is given for the request for a file. It leaves out the teams that the request is not
    * about, and so saves their reads.
@@ -60,8 +61,12 @@ export function serveTeamsOn(
       print(thrown)
     }
   }
-  const judge = judgeOf(rules, options.onError && report)
-  if (judge !== undefined) checkWrites(peer, judge)
+  const enforcement = enforceRules(namesUnder, peer, rules, options.onError && report)
+  const { counts } = enforcement
+  // An app may give an object of its own, which only erases files.
+  const { shareWith } = Object(files) as Partial<InnerFilesHandler>
+  const filesOf = shareWith?.(spacesOf(memberships, counts))
+  if (counts !== undefined) counts.filesOf = filesOf
   void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
   void settleLeftChanges({ memberships, onError: report, signal: ending.signal })
   void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
@@ -75,7 +80,7 @@ export function serveTeamsOn(
   return {
     actions: teamActions(memberships),
     memberships,
-    judge,
+    enforcement,
     all: allTeamsOf(peer),
     grantsOf: (user, own = [], ofFile) =>
       grantsOf(memberships, user, own, ofFile).catch(unavailable),
@@ -133,8 +138,34 @@ export function serveTeamsOn(
       await make(team, { type: 'rename', name })
     },
     delete: team => make(team, { type: 'delete' }),
-    stop: () => ending.abort()
+    setSpace: async (team, bytesMax) => {
+      if (bytesMax !== undefined && !(Number.isSafeInteger(bytesMax) && bytesMax >= 0))
+        throw new StoreError('ERR_OPTIONS', 'setSpace needs a whole number of bytes, or undefined.')
+      const [{ ledger }, account] = await accountOfTeam(counts, team)
+      account.set('bound', bytesMax ?? null)
+      await ledger.save(account)
+    },
+    spaceOf: async team => {
+      const [counted, { name, bytes }] = await accountOfTeam(counts, team)
+      return { bytes, bytesMax: counted.bytesMaxOf(name) }
+    },
+    stop: () => {
+      ending.abort()
+      void enforcement.stop()
+    }
   }
+}
+
+async function accountOfTeam(
+  counts: Counts | undefined,
+  team: string
+): Promise<readonly [Counts, Account]> {
+  mustBe.team(team)
+  if (counts === undefined)
+    throw new StoreError('ERR_USAGE', 'Space is not counted. Give the model the option space: {}.')
+  const account = await counts.team(team)
+  if (account === undefined) throw errorOf('no team')
+  return [counts, account]
 }
 
 /**

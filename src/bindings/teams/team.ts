@@ -1,6 +1,7 @@
 /** The object for one team of a page's user. */
 import type { Live } from '../../support/live.ts'
 import type { OpenModel, Question } from '../model/checked-model.ts'
+import type { SpaceState } from '../space/types.ts'
 import type { Verb } from './access.ts'
 import { lifetimeOf, type Input } from './inputs.ts'
 import { newInvitation } from './invitations.ts'
@@ -17,6 +18,7 @@ export interface TeamParts {
   /** Sends a change, and resolves when the page shows it. */
   ask(input: Input): Promise<void>
   members(team: string): Live<MembersState>
+  spaceOf(team: string): Live<SpaceState>
 }
 
 export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
@@ -29,6 +31,7 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
         ? rules.adminRoles.has(facts.role)
         : canInTeam(parts, facts, collection ?? '', questionOf(verb, entry, field)),
     members: () => parts.members(team),
+    space: () => parts.spaceOf(team),
     invite: async (role, options) => {
       mustBeRole(rules, role)
       const lifetimeMs = lifetimeOf(options)

@@ -5,6 +5,7 @@ import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { Live } from '../../support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { PrivateCollections, PublicCollections, TeamCollections } from '../model/types.ts'
+import type { Space, SpaceState } from '../space/types.ts'
 import type { Verb } from './access.ts'
 import type { RoleOf, TeamCollectionOf, TeamRules } from './rules.ts'
 
@@ -113,6 +114,13 @@ export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rule
    */
   members(this: void): Live<MembersState<Rules>>
   /**
+   * Returns a live value of the bytes that the team takes, and of its bound. It follows a write a
+   * moment later. The rules need the option `space`.
+   *
+   * @example team.space().subscribe(({ bytes, bytesMax }) => render([bytes, bytesMax]))
+   */
+  space(this: void): Live<SpaceState>
+  /**
    * Makes an invitation, by which any number of users can join with this role. It ends early if its
    * maker is no admin any more.
    *
@@ -189,7 +197,8 @@ export interface TeamCalls<Rules extends TeamRules = TeamRules> {
   /**
    * Founds a team, also offline, with the user as its admin. Resolves to its id as soon as the device
    * has stored that, and the page can then fill the team's lists. Fails with `ERR_LIST_FULL` if the
-   * user has too many teams, and with `ERR_USAGE` if the rules have no roles.
+   * user has or has founded too many teams, with `ERR_FORBIDDEN` if `foundedMax` is 0, and with
+   * `ERR_USAGE` if the rules have no roles.
    *
    * @example const id = await teams.found('Our flat')
    */
@@ -225,6 +234,12 @@ export interface Teams<Rules extends TeamRules = TeamRules>
    * @example teams.live().subscribe(state => render(state.teams))
    */
   live(this: void): Live<TeamsState<Rules>>
+  /**
+   * Returns a live value of the bytes that the user's private collections take, and of their bound.
+   *
+   * @example teams.space().subscribe(({ bytes }) => render(bytes))
+   */
+  space(this: void): Live<SpaceState>
 }
 
 /** Options of `serveTeams`. */
@@ -334,6 +349,20 @@ export interface TeamServer<Rules extends TeamRules = TeamRules> {
    * @example await teamServer.delete('flat')
    */
   delete(this: void, team: string): Promise<void>
+  /**
+   * Gives a team a bound of its own, as for a paid plan. With `undefined`, it has `teamBytesMax`
+   * again. A lower bound deletes nothing. Fails with `ERR_NOT_FOUND` for an unknown team, and with
+   * `ERR_USAGE` if the rules lack the option `space`.
+   *
+   * @example await teamServer.setSpace('flat', 10_000_000_000)
+   */
+  setSpace(this: void, team: string, bytesMax: number | undefined): Promise<void>
+  /**
+   * Resolves to the bytes that a team takes, and to its bound. Fails as `setSpace` does.
+   *
+   * @example const { bytes, bytesMax } = await teamServer.spaceOf('flat')
+   */
+  spaceOf(this: void, team: string): Promise<Space>
   /**
    * Ends the erasing in this back end. Another one, or the next start, goes on with it.
    *

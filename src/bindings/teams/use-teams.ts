@@ -1,8 +1,10 @@
 /** React's hooks for teams. */
 import { useMemo } from 'react'
 import { StoreError } from '../../core/errors.ts'
-import { cell } from '../../support/live.ts'
+import { cell, type Live } from '../../support/live.ts'
 import { useLive } from '../react/use-live.ts'
+import { unknownSpace } from '../space/page.ts'
+import type { SpaceState } from '../space/types.ts'
 import { teamsOf, type TeamSession } from './page.ts'
 import { checkedRules, type TeamRules } from './rules.ts'
 import { canOutsideTeams, questionOf, teamOf, type TeamParts } from './team.ts'
@@ -84,6 +86,16 @@ export function useMembers<Rules extends TeamRules>(
   return useLive<MembersState<Rules>>(team?.members(), noMembers)
 }
 
+/**
+ * The bytes that a team takes, and its bound. For the user's private data, give it the result of
+ * `teamsOf`. With `undefined`, nothing is known.
+ *
+ * @example const { bytes, bytesMax, isKnown } = useSpace(team)
+ */
+export function useSpace(owner: { space(): Live<SpaceState> } | undefined): SpaceState {
+  return useLive<SpaceState>(owner?.space(), unknownSpace)
+}
+
 /** A session opens before it knows its teams. The calls of the rendered teams work from then on. */
 function beforeKnown(
   rules: TeamRules,
@@ -91,11 +103,13 @@ function beforeKnown(
   opened: TeamParts | undefined
 ): TeamsState & TeamCalls {
   const members = cell<MembersState>(noMembers)
+  const space = cell(unknownSpace)
   const parts: TeamParts = opened ?? {
     rules: checkedRules(rules),
     user: initial?.user ?? '',
     ask: noSession,
-    members: () => members
+    members: () => members,
+    spaceOf: () => space
   }
   return {
     teams: (initial?.teams ?? []).map(team =>

@@ -10,6 +10,7 @@ import { majorityOf } from '../agree/paxos.ts'
 import { groupOf, nameOf } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
 import { devicesListOf } from '../session/ticketed-devices.ts'
+import type { Counts } from '../space/counts.ts'
 import { eraseGroup, type NamesUnder } from '../teams/erasing.ts'
 import { teamOfName, userGroup } from '../teams/ids.ts'
 import { forEach, type Memberships } from '../teams/memberships.ts'
@@ -22,6 +23,7 @@ export interface UserDataParts {
   readonly namesUnder: NamesUnder
   readonly files: InnerFilesHandler | undefined
   readonly memberships: Memberships | undefined
+  readonly counts: Counts | undefined
   readonly signal: AbortSignal
 }
 
@@ -93,6 +95,8 @@ export class UserData {
       else if (this.#isOwn(documentIdOf(list))) await peer.deleteList(list, options)
     await forEach((await this.#files()).erased, async path => files?.delete({ path }))
     await peer.deleteList(devicesListOf(user), options)
+    // The count of her space has her name, and goes when it is 0.
+    await this.#parts.counts?.recount(`user:${userGroup(user)}`)
   }
 
   #privateGroups(): readonly string[] {

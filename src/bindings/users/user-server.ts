@@ -30,10 +30,10 @@ export function serveUsersOn(
   const { onErase, onError = print } = options
   const sessions = options.sessions as InnerSessionHandler<never>
   const files = options.files as InnerFilesHandler | undefined
-  const memberships = (options.teams as InnerTeamServer | undefined)?.memberships
+  const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
   const ending = endingWith(peer)
   const { signal } = ending
-  const parts = { peer, namesUnder, files, memberships, signal }
+  const parts = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
   // A login does not insist on a majority, so that an outage locks nobody out.

@@ -1,4 +1,5 @@
 /** `dynamesh top`: the keys and clients that cost the ring most. */
+import { isStoreError } from '../../core/errors.ts'
 import { topKeysMax } from '../../core/limits.ts'
 import { withAccess } from '../access/open-access.ts'
 import type { TopReport } from '../../platforms/nodejs/control/ring-tools.ts'
@@ -6,16 +7,19 @@ import type { Command } from '../invocation/command.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { bytesText } from '../report/bytes-text.ts'
+import { largestTeams, type LargeTeam } from '../report/largest-teams.ts'
 import { shortPeer } from '../report/short-peer.ts'
-import { printableJson } from '../../support/escape.ts'
+import { printable, printableJson } from '../../support/escape.ts'
 import { table } from '../terminal/table.ts'
 
 export const topCommand: Command = {
   name: 'top',
-  summary: 'Show the hottest, largest and most conflicting keys, and the heaviest clients.',
+  summary:
+    'Show the hottest, largest and most conflicting keys, the heaviest clients, and the largest teams.',
   description: [
     'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings. Reads of a whole list are shown as ["list",""].',
     'Clients with a ticket are listed if there are any. REFUSED counts their requests past the limits of the ticket.',
+    'Teams are listed if the model of the app has the option space. Their sizes are those that count against their bounds.',
     'For sizes and siblings, each server reads its keys as background work. If that does not cover all partitions in time, the findings so far are shown, with exit code 75.'
   ],
   arguments: [],
@@ -46,22 +50,32 @@ export const topCommand: Command = {
         timeoutMs: invocation.number('timeout') ?? 30_000
       }
       terminal.redraw('asking all servers…')
-      const report = await access
+      const keys = await access
         .top(options, terminal.interrupted)
         .finally(() => terminal.redraw(''))
+      // The list of the counts may be in the very partition that has no server.
+      const teams = await largestTeams(access, options.limit, terminal.interrupted).catch(
+        (error: unknown) => {
+          if (isStoreError(error) && error.class === 'QuorumError') return []
+          throw error
+        }
+      )
+      const report = { ...keys, ...(teams.length > 0 && { teams }) }
       await terminal.print(invocation.switch('json') ? printableJson(report, 2) : topText(report))
       return report.partitionsCovered === report.partitions ? exitCode.ok : exitCode.temporary
     })
 }
 
 /** A running peer of release 0.1.0 reports no clients. */
-type Shown = Omit<TopReport, 'clients'> & Partial<Pick<TopReport, 'clients'>>
+type Shown = Omit<TopReport, 'clients'> &
+  Partial<Pick<TopReport, 'clients'>> & { readonly teams?: readonly LargeTeam[] }
 
 function topText({
   hottest,
   largest,
   conflicting,
   clients = [],
+  teams = [],
   copies,
   partitions,
   partitionsCovered,
@@ -72,6 +86,11 @@ function topText({
     bytesText(each.writtenBytesPerMinute),
     each.refusedPerMinute,
     each.peerId
+  ])
+  const teamRows = teams.map(({ bytes, fileBytes, id, name }) => [
+    bytesText(bytes),
+    bytesText(fileBytes),
+    printable(`${id}  ${name}`)
   ])
   const missing =
     unfinished.length === 0
@@ -103,6 +122,9 @@ function topText({
             'CLIENT'
           )
         ]),
+    ...(teams.length === 0
+      ? []
+      : [ranking('largest teams', ['SIZE', 'OF FILES'], teamRows, 'TEAM')]),
     `${partitionsCovered} of ${partitions} partitions covered, copies read: ${copies}${missing}`
   ].join('\n\n')
 }

@@ -1,7 +1,7 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
-import { judgeOf } from '../../bindings/model/server-check.ts'
+import { enforceRules } from '../../bindings/model/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { checkWrites } from '../../store/operations/write-check.ts'
+import { namesUnder } from '../../store/operations/stored-names.ts'
 import { printable } from '../../support/escape.ts'
 import { serversModelIn } from '../model/load-model.ts'
 import { reason } from '../terminal/named-file.ts'
@@ -12,7 +12,7 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
   const rules = await serversModelIn(terminal, file)
   const onError = (error: unknown): void =>
     terminal.note(
-      `warning: a function of ${file} has thrown, so a write was refused: ${printable(reason(error))}`
+      `warning: checking a write or counting space by ${file} has failed: ${printable(reason(error))}`
     )
-  return peer => checkWrites(peer, judgeOf(rules, onError))
+  return peer => void enforceRules(namesUnder, peer, rules, onError)
 }

@@ -35,6 +35,7 @@ import {
   type GroupOptions
 } from './stored-files.ts'
 import { Uploads } from './uploads.ts'
+import type { Spaces } from './usage.ts'
 
 /** `deleteGroup` resolved to `void` in 0.3.0, and still does where a program expects that. */
 type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
@@ -85,9 +86,11 @@ export interface FilesHandler<Extra = void> {
   copy(file: FileReference, group: string): Promise<FileReference>
 }
 
-/** What `serveUsers` needs beside the public calls. */
+/** What `serveUsers` and `serveTeams` need beside the public calls. */
 export interface InnerFilesHandler extends FilesHandler {
   filesOf(user: string): Promise<readonly string[]>
+  /** From now on, uploads ask `spaces`. The result lists the bytes of a user's files by group. */
+  shareWith(this: void, spaces: Spaces): (user: string) => Promise<ReadonlyMap<string, number>>
 }
 
 /** The file that a request is about. */
@@ -272,6 +275,10 @@ export function filesHandler<Extra = void>(
       // `groups.map(handle.deleteGroup)` passes an index.
       files.deleteGroup(group, typeof given === 'number' ? undefined : given),
     filesOf: (user: string) => files.pathsOf(user),
+    shareWith: (spaces: Spaces) => {
+      files.usage.spaces = spaces
+      return (user: string) => files.usage.groupsOf(user)
+    },
     list: (group: unknown, given?: unknown) => files.list(group, given),
     copy: (file: unknown, group: unknown) => files.copy(file, group)
   })
