@@ -387,6 +387,41 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       "cannot delete another's file with a limited role",
       'nodejs/model/server.test.ts',
       'a technician attaches a photo'
+    ],
+    [
+      'cannot fill a team past its bound, by groups or by empty entries',
+      'nodejs/model/space.test.ts',
+      'a full team takes no more'
+    ],
+    [
+      'cannot pass a bound by shared text, private or public data, or HTTP',
+      'nodejs/model/space.test.ts',
+      'shared text, private data, public data and HTTP'
+    ],
+    [
+      "cannot pass a team's bound by files",
+      'nodejs/model/space.test.ts',
+      'files count for their team'
+    ],
+    [
+      'cannot pass a bound by going from server to server',
+      'nodejs/model/space.test.ts',
+      'four servers share one count'
+    ],
+    [
+      'cannot fill a disk by adding and deleting entries in a bounded team',
+      'nodejs/model/space.test.ts',
+      'deleted keys are bounded too'
+    ],
+    [
+      'cannot get more space by leaving its teams, or under ids that are no team',
+      'nodejs/model/space.test.ts',
+      'a user founds only so many teams'
+    ],
+    [
+      'cannot take the last room of a server that has a bound',
+      'nodejs/model/space.test.ts',
+      'one user does not get the last room'
     ]
   ],
   'A server, or another replica': [

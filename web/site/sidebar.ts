@@ -41,6 +41,7 @@ export const building: Floor = {
     ],
     Users: [
       ['The model and its rules', 'docs/guides/model.md'],
+      ['Storage quotas for teams and users', 'docs/guides/space.md'],
       ['Teams, roles and authors', 'docs/guides/teams.md'],
       ['Logins and sessions', 'docs/guides/sessions.md'],
       ['A login with passwords', 'docs/guides/passwords.md'],

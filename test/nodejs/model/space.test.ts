@@ -220,11 +220,12 @@ test('deleted keys are bounded too', async () => {
   const { peer } = await (await appOf({ teamBytesMax: 20_000 })).logIn('ben')
   const notes = notesOf(peer, 'home')
   await notes.put('kept', 'tea')
-  const { taken, reason } = await fill(async at => {
-    await notes.put(letters(900) + at, '')
-    await notes.delete(letters(900) + at)
+  const { taken, reason } = await fill(async round => {
+    const ids = Array.from({ length: 15 }, (_, at) => `${letters(900)}${round}.${at}`)
+    await Promise.all(ids.map(id => notes.put(id, '')))
+    await Promise.all(ids.map(id => notes.delete(id)))
   })
-  expect([taken < 250, reason]).toEqual([true, expect.stringContaining('added and deleted')])
+  expect([taken, reason]).toEqual([15, expect.stringContaining('added and deleted')])
   await notes.put('kept', 'coffee')
   await notes.delete('kept')
 })
