@@ -164,25 +164,27 @@ export class Counts {
       return gone && ledger.drop(gone)
     }
     const account = ledger.open(name)
-    const isFirst = !account.isCounted
+    const { entries, files, users } = account.isCounted ? doubt : this.#firstDoubt(doubt, id, roles)
     const seen = this.#seenOf(account)
-    if (doubt.entries) seen.freed = 0
-    if (isFirst || (doubt.entries && doubt.files)) seen.hasChanged = false
-    // What a page has put into its new team has counted to the founder until now.
-    const founder = `founder:${id.slice(0, 19)}` as const
-    if (isFirst && kind === 'team' && ledger.get(founder) !== undefined)
-      this.#recounts.ask(founder, { entries: true, files: true, isUrgent: true })
-    const users = [
-      ...doubt.users,
-      ...(doubt.files ? cellsOf(account.row, '/').map(([cell]) => cell.slice(1)) : []),
-      ...(isFirst ? [...(roles?.keys() ?? [])].map(segmentOfUser) : [])
-    ]
-    const hasNewFiles = await this.#countFiles(account, new Set(users))
-    const hasNewCount = (isFirst || doubt.entries) && (await this.#countEntries(account))
-    if (isFirst || doubt.entries) seen.tookMs = realSurroundings.monotonicMs() - startMs
+    if (entries) seen.freed = 0
+    if (entries && files) seen.hasChanged = false
+    if (files) for (const [cell] of cellsOf(account.row, '/')) users.add(cell.slice(1))
+    const hasNewFiles = await this.#countFiles(account, users)
+    const hasNewCount = entries && (await this.#countEntries(account))
+    if (entries) seen.tookMs = realSurroundings.monotonicMs() - startMs
     // The row of a team also says that the team exists.
     if (kind !== 'team' && account.bytes === 0) await ledger.drop(account)
     else if (hasNewFiles || hasNewCount) await ledger.save(account)
+  }
+
+  /** Only a team has `roles`. */
+  #firstDoubt({ users }: Doubt, id: string, roles?: ReadonlyMap<string, string>): Doubt {
+    // What a page has put into its new team has counted to the founder until now.
+    const founder = `founder:${id.slice(0, 19)}` as const
+    if (roles !== undefined && this.ledger.get(founder) !== undefined)
+      this.#recounts.ask(founder, { entries: true, files: true, isUrgent: true })
+    const members = [...(roles?.keys() ?? [])].map(segmentOfUser)
+    return { entries: true, files: true, users: new Set([...users, ...members]) }
   }
 
   async #countFiles(account: Account, users: ReadonlySet<string>): Promise<boolean> {

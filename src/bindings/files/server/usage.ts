@@ -107,10 +107,7 @@ export class Usage {
     const freshMs = isFull() ? 10 * account.listingTookMs : listingMs
     if (performance.now() - account.listedAt >= freshMs) await this.#listed(user, account)
     this.spaces?.note(user, account.groups)
-    if (shared === undefined && isFull()) {
-      const all = (await this.spaces?.closedBytes(user, this.#ownGroups(account))) ?? 0
-      closed = Math.min(all, closedTimesMax * bytesMax)
-    }
+    if (shared === undefined && isFull()) closed = await this.#closedBytes(user, account)
     for (;;) {
       if (isFull())
         throw new StoreError(
@@ -185,6 +182,11 @@ export class Usage {
   /** Those that count against the user's own bound. */
   #ownGroups({ groups }: Account): Groups {
     return new Map([...groups].filter(([group]) => this.spaces?.boundOf(group) === undefined))
+  }
+
+  async #closedBytes(user: string, account: Account): Promise<number> {
+    const all = (await this.spaces?.closedBytes(user, this.#ownGroups(account))) ?? 0
+    return Math.min(all, closedTimesMax * this.#bytesMax)
   }
 
   /** The uploads of other users that are under way. */
