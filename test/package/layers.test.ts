@@ -27,7 +27,14 @@ describe('the bindings', () => {
     const names = sourceFiles('src/bindings').flatMap(file =>
       unexportedNames(readText(file), exported)
     )
-    const ofCheck = ['areAllServersNew', 'changeOf', 'checkWrites', 'effectOf', 'judgeOn']
+    const ofCheck = [
+      'areAllServersNew',
+      'changeOf',
+      'checkWrites',
+      'differsIn',
+      'effectOf',
+      'judgeOn'
+    ]
     expect(new Set(names)).toEqual(new Set([...ofCheck, 'rebased', 'copyWithoutMinusZero']))
   })
 

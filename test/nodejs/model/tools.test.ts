@@ -68,8 +68,7 @@ test('each limit holds over HTTP, for entries and for bytes', async () => {
 
 test("a server renders a model's rows for a member, and for no stranger", async () => {
   const { mesh, jobs } = await firm()
-  const loginOf = (user: string) =>
-    mesh.login(new Request('http://localhost/', { headers: { 'dynamesh-user': user } }), undefined)
+  const loginOf = async (user: string) => ({ user, grants: await mesh.teams.grantsOf(user) })
   expect((await renderedEntries(jobs, await loginOf('ben'))).entries).toHaveLength(2)
   await expect(renderedEntries(jobs, await loginOf('eve'))).rejects.toMatchObject({
     code: 'ERR_FORBIDDEN'
