@@ -5,12 +5,20 @@
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { awaited, teamsActionName } from '../../support/action-keys.ts'
+import { pause, type Surroundings } from '../../support/surroundings.ts'
+import type { StoredAction } from './stored.ts'
+
+/** How long `send` waits for a part of the app's own, whose work may need the network. */
+const handOverMs = 250
 
 export class EarlierWork {
   readonly #peer: Peer
+  readonly #surroundings: Surroundings
 
-  constructor(peer: Peer) {
+  constructor(peer: Peer, surroundings: Surroundings) {
     this.#peer = peer
+    this.#surroundings = surroundings
   }
 
   /** The kinds of the parts that have stored work now. An action names them, since they open later. */
@@ -19,15 +27,30 @@ export class EarlierWork {
     return [...new Set(stored.map(({ kind }) => kind))]
   }
 
-  /** Resolves when the work that only this tab has, such as typed text, is in the outbox. */
-  async handedOver(signal: AbortSignal): Promise<void> {
-    const ofTab = this.#withWork().filter(({ name }) => name === undefined)
-    await Promise.allSettled(ofTab.map(async part => part.sent?.(signal)))
+  /**
+   * Resolves when the work that only this tab has, such as typed text, is in the outbox. If a part
+   * of the app's own takes longer, it resolves to what the action must wait for.
+   */
+  async handedOver(signal: AbortSignal): Promise<readonly string[]> {
+    const left = new Set(this.#withWork().filter(({ name }) => name === undefined))
+    await Promise.allSettled(
+      Array.from(left, async part => {
+        const handing = (async () => part.sent?.(signal))().finally(() => left.delete(part))
+        if (part.kind === 'document') return handing
+        const over = new AbortController()
+        await Promise.race([handing, pause(this.#surroundings, handOverMs, over.signal)]).finally(
+          () => over.abort()
+        )
+      })
+    )
+    return [...new Set(Array.from(left, ({ kind }) => awaited.inTab + kind))]
   }
 
   /** One of these kinds of which this tab has no part. */
   notOpen(kinds: readonly string[]): string | undefined {
-    return kinds.find(wanted => this.#parts().every(({ kind }) => kind !== wanted))
+    const isOfPart = (kind: string): boolean =>
+      Object.values(awaited).every(prefix => !kind.startsWith(prefix))
+    return kinds.filter(isOfPart).find(wanted => this.#parts().every(({ kind }) => kind !== wanted))
   }
 
   #withWork(): readonly DevicePart[] {
@@ -40,4 +63,20 @@ export class EarlierWork {
       .snapshot()
       .filter(part => part.sent !== undefined)
   }
+}
+
+/**
+ * Offline, Ada founds a team and adds a report to it. If she has lost another team meanwhile, her
+ * next ticket lacks the new one until its founding is answered, and the report is refused for that
+ * moment (`teams/README.md`). So her "submit" waits for the foundings among these earlier actions.
+ */
+export function foundingsAmong(
+  earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]
+): readonly string[] {
+  return earlier
+    .filter(
+      ({ name, input }) =>
+        name === teamsActionName && Reflect.get(Object(input), 'type') === 'found'
+    )
+    .map(({ id }) => awaited.founding + id)
 }

@@ -10,6 +10,7 @@ import type { SyncState } from '../../store/api/sync.ts'
 import { actionsName, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import { until, type Live } from '../../support/live.ts'
+import type { Surroundings } from '../../support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec, tidyingCodec } from './inbox-value.ts'
 import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
@@ -36,7 +37,7 @@ export class Inbox {
   #next: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
   #lastLook: Promise<unknown> = Promise.resolve()
 
-  constructor(peer: Peer, sender: string, signal: AbortSignal) {
+  constructor(peer: Peer, surroundings: Surroundings, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
     const open = (codec: Codec<List>): CodecCollection<List> =>
       peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
@@ -45,7 +46,7 @@ export class Inbox {
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)
-    this.earlierWork = new EarlierWork(peer)
+    this.earlierWork = new EarlierWork(peer, surroundings)
     this.#sync = peer.sync({ key: this.key })
     this.#signal = signal
   }
@@ -95,9 +96,13 @@ export class Inbox {
     const additions: Addition[] = []
     // The looks take turns, so that the actions are written in the order of their calls.
     const look = before.then(async () => {
-      additions.push(...(this.#next?.additions ?? []))
+      const next = this.#next?.additions ?? []
       this.#next = undefined
-      await this.earlierWork.handedOver(this.#signal)
+      const kinds = await this.earlierWork.handedOver(this.#signal)
+      for (const { action, replaces } of next) {
+        const waitsFor = [...(action.waitsFor ?? []), ...kinds]
+        additions.push({ action: kinds.length > 0 ? { ...action, waitsFor } : action, replaces })
+      }
     })
     this.#lastLook = look
     await look

@@ -3,6 +3,7 @@ import { isStoreError, StoreError } from '../../core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
+import { teamsActionName, type Foundings } from '../../support/action-keys.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { isRemoval, removalMark } from '../../support/removal-keys.ts'
@@ -11,6 +12,7 @@ import { pause, type Surroundings } from '../../support/surroundings.ts'
 import { following } from '../parts/work.ts'
 import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
+import { foundingsAmong } from './earlier-work.ts'
 import { Inbox, isHeld } from './inbox.ts'
 import {
   anyJson,
@@ -52,7 +54,7 @@ export class PageActions implements Actions {
   constructor(surroundings: Surroundings, peer: Peer, sender: string) {
     this.#surroundings = surroundings
     const { signal } = endingWith(peer)
-    this.#inbox = new Inbox(peer, sender, signal)
+    this.#inbox = new Inbox(peer, surroundings, sender, signal)
     this.#signal = signal
     this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
     const work = workOfActions({
@@ -65,7 +67,12 @@ export class PageActions implements Actions {
       dismiss: id => this.dismiss(id)
     })
     const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
-    peer.addPart({ kind: 'action', name: sender, work, verify })
+    const founded: Foundings['founded'] = async (id, ended) => {
+      const { refusal } = await this.#answers.waitFor(id, ended)
+      if (refusal === undefined) await peer.renewTicket()
+    }
+    const part = { kind: 'action', name: sender, work, verify, founded }
+    peer.addPart(part)
     const writes = peer.sync()
     this.#sync = following([work, writes], () => {
       const { state, unsent } = work.snapshot()
@@ -114,9 +121,12 @@ export class PageActions implements Actions {
     this.#isSaving.set(true)
     this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
     try {
-      const kinds = this.#inbox.earlierWork
-        .kindsWithWork()
-        .filter(kind => waitsForFiles || kind !== 'file')
+      // A founding that is still being stored would share its write with this action.
+      const stored = this.#state.waiting.filter(each => !this.#sending.has(each.id))
+      const kinds = [
+        ...(name === teamsActionName ? [] : foundingsAmong(stored)),
+        ...this.#inbox.earlierWork.kindsWithWork().filter(kind => waitsForFiles || kind !== 'file')
+      ]
       const waitsFor = kinds.length > 0 && { waitsFor: kinds }
       await this.#inbox.add({ action: { ...action, ...waitsFor }, replaces })
       return id

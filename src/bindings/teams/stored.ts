@@ -2,6 +2,7 @@
 import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
+import { teamsActionName } from '../../support/action-keys.ts'
 import { userGroup } from './ids.ts'
 import type { CheckedRules } from './rules.ts'
 import type { TeamMember, TeamSummary } from './types.ts'
@@ -54,7 +55,7 @@ export const allTeamsListName = '@teams-all'
 export const aboutId = '@about'
 /** The version of this row of a user's list is her generation. */
 export const generationId = '@generation'
-export const actionName = '@teams'
+export const actionName = teamsActionName
 export const rosterKey = (team: string): string => `@teams:roster:${team}`
 
 function versioned<Row extends Versioned>(peer: Peer, name: string): CodecCollection<Row> {

@@ -58,7 +58,7 @@ export interface DevicePart {
   readonly work: Live<PartWork>
   /**
    * Resolves when the work that the part has now is sent, refused or in the outbox, or when the
-   * signal aborts. An action waits for that, and if the part has no `name`, so does its `send`.
+   * signal aborts. An action is stored meanwhile, and is sent only then.
    *
    * @example await part.sent?.(AbortSignal.timeout(1000))
    */
@@ -84,8 +84,8 @@ export interface SentOptions {
   /** A key whose writes are not waited for. @default none */
   readonly except?: KeyInput | undefined
   /**
-   * Leaves out the device's actions. A part that sends its work after the writes needs that, because
-   * an action may be waiting for this very work. @default false
+   * Leaves out the device's actions. A part that sends its work after the writes should do that,
+   * because an action may be waiting for this very work. @default false
    */
   readonly exceptActions?: boolean | undefined
   /** Ends the wait with `ERR_ABORTED`. */
@@ -108,7 +108,9 @@ export interface PartCalls {
   parts(): Live<readonly DevicePart[]>
   /**
    * Resolves when each write that is in the outbox now is on a server, or refused. That includes
-   * actions. It does not wait for later writes, so it also ends while the user goes on typing.
+   * actions. It does not wait for later writes, so it also ends while the user goes on typing. The
+   * caller may be a part of your own, so for an action that waits for such a part, it waits only
+   * five seconds of being online.
    *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */

@@ -1,6 +1,7 @@
 /** The parts that one tab has added, and that tab's answers to the running peer. */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
+import { awaited, type Foundings } from '../../support/action-keys.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../api/parts.ts'
 
@@ -62,6 +63,13 @@ export class TabParts {
   /** After a reload, an app may open its files late, and the answer waits for that. */
   async #sent(kind: string): Promise<void> {
     const signal = this.#offering?.signal ?? AbortSignal.abort()
+    if (kind.startsWith(awaited.founding))
+      return this.#founded(kind.slice(awaited.founding.length), signal)
+    if (kind.startsWith(awaited.inTab)) {
+      const own = this.#parts.filter(part => awaited.inTab + part.kind === kind)
+      const busy = own.filter(({ name, work }) => name === undefined && work.snapshot().unsent > 0)
+      return void (await Promise.allSettled(busy.map(async each => each.sent?.(signal))))
+    }
     const ofKind = (): readonly DevicePart[] => this.#parts.filter(part => part.kind === kind)
     await until(this.#added, () => ofKind().length > 0, signal)
     const parts = ofKind()
@@ -71,6 +79,12 @@ export class TabParts {
       (ends[at]?.status === 'fulfilled' && !signal.aborted) || work.snapshot().unsent === 0
     if (parts.length === 0 || !parts.every(isThrough))
       throw new StoreError('ERR_ABORTED', `This tab cannot tell whether each ${kind} is sent.`)
+  }
+
+  async #founded(id: string, signal: AbortSignal): Promise<void> {
+    const actions = this.#parts.find((part): part is DevicePart & Foundings => 'founded' in part)
+    if (actions === undefined) throw new StoreError('ERR_ABORTED', 'This tab has no actions.')
+    await actions.founded(id, signal)
   }
 
   readonly #answer: AskParts = async question => {

@@ -3,12 +3,18 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Run } from '../engine/run.ts'
 import { untilAborted, within } from '../runtime/wait.ts'
+import type { OutboxEntry } from './entry.ts'
 import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
 import { checkOfSent } from './unsent-entries.ts'
 
 /** The outbox has news when it is empty. While a user types or an action waits, it is not. */
 const lookEveryMs = 250
+/**
+ * How long a connected device waits for actions that wait for a part of the app's own. The caller
+ * may be that very part, which sends its work after the writes.
+ */
+const ownPartMsMax = 5000
 
 interface SendingPeer {
   readonly run: Run
@@ -31,10 +37,14 @@ export async function untilSent(
 ): Promise<void> {
   const { outbox } = peer
   const left = except.key && toMapKey(except.key)
-  const areSent = checkOfSent(
-    outbox.entries,
-    ({ name, isOfInbox }) => name !== left && !(except.actions && isOfInbox)
+  const isAwaited = ({ name, isOfInbox }: OutboxEntry): boolean =>
+    name !== left && !(except.actions && isOfInbox)
+  const areSent = checkOfSent(outbox.entries, isAwaited)
+  const areOthersSent = checkOfSent(outbox.entries, isAwaited, entry =>
+    outbox.actions.awaitsOwnPart(entry)
   )
+  const { clock, connectivity } = peer.run
+  let sinceMs = clock.monotonicMs()
   let wake = (): void => undefined
   const unsubscribe = peer.sync.onNews(() => wake())
   try {
@@ -47,8 +57,10 @@ export async function untilSent(
       // After a lost storage, the next run has the writes that are left.
       if (peer.outbox !== outbox) return await untilSent(peer, except, signal)
       if (areSent()) return
+      if (!connectivity.isReaching || !areOthersSent()) sinceMs = clock.monotonicMs()
+      if (clock.monotonicMs() - sinceMs >= ownPartMsMax) return
       await untilAborted([signal, peer.stopped], () =>
-        within(peer.run.clock, lookEveryMs, done => (wake = done))
+        within(clock, lookEveryMs, done => (wake = done))
       )
     }
   } finally {

@@ -12,17 +12,18 @@ export function isUnsent(entries: Entries, entry: OutboxEntry): boolean {
 
 /**
  * Returns a check that those awaited writes which are unsent now are on a server or refused, in
- * whatever version.
+ * whatever version, or else `isExcused` at the time of the check.
  */
 export function checkOfSent(
   entries: Entries,
-  isAwaited: (entry: OutboxEntry) => boolean
+  isAwaited: (entry: OutboxEntry) => boolean,
+  isExcused: (entry: OutboxEntry) => boolean = () => false
 ): () => boolean {
   const awaited = unsentOf(entries).filter(isAwaited)
+  const isSent = (entry: OutboxEntry): boolean => !isUnsent(entries, latestOf(entry))
   return () => {
-    while (awaited.length > 0 && !isUnsent(entries, latestOf(awaited.at(-1) as OutboxEntry)))
-      awaited.pop()
-    return awaited.length === 0
+    while (awaited.length > 0 && isSent(awaited.at(-1) as OutboxEntry)) awaited.pop()
+    return awaited.findLast(entry => !isSent(entry) && !isExcused(latestOf(entry))) === undefined
   }
 }
 

@@ -5,6 +5,7 @@
  * sent, nothing is left for her device to do. Nothing waits for an action, so no circle can form.
  */
 import { removesOnlyOthers } from '../../support/removal-keys.ts'
+import { awaited } from '../../support/action-keys.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'
@@ -15,9 +16,16 @@ import { checkOfSent, isUnsent, unsentOf } from './unsent-entries.ts'
 
 /** How soon a tab that is new, or has failed to answer, is asked about its parts. */
 const askAgainMs = 250
+/** A tab that has not answered by then is frozen, or has gone with its work. */
+const silentTabMs = 1000
+/**
+ * How long a connected device waits for a new team. The founding may never be answered: after a
+ * refusal, it shares one write with the action that waits for it.
+ */
+const foundingMsMax = 30_000
 
 /** Resolves when a tab has sent the work of its parts of this kind (`device/tab-parts.ts`). */
-type AskParts = (question: { readonly sent: string }) => Promise<unknown>
+type AskParts = (question: 'count' | { readonly sent: string }) => Promise<unknown>
 
 /** The scopes (`sync-scopes.ts`) of the writes that were unsent when the entry `upTo` was made. */
 interface EarlierScopes {
@@ -78,6 +86,12 @@ export class WaitingActions {
     if (isFirst && this.#parts.connectivity.isReaching) return false
     const kinds = kindsAwaitedBy(earlier)
     return kindsAwaitedBy(later).every(kind => kinds.includes(kind))
+  }
+
+  /** True if this is a write of an inbox that waits for a part of the app's own (`sent.ts`). */
+  awaitsOwnPart(entry: OutboxEntry): boolean {
+    const isOwn = (kind: string): boolean => kind !== 'file' && !kind.startsWith(awaited.founding)
+    return entry.isOfInbox && !this.#isFree(entry) && kindsAwaitedBy(entry).some(isOwn)
   }
 
   /** An entry has moved to another stage, or has left the outbox. */
@@ -146,7 +160,10 @@ export class WaitingActions {
       const waiting = this.#waitingOf(name).filter(entry => !this.#isFree(entry))
       if (waiting[0] === undefined) break
       const kinds = kindsAwaitedBy(waiting[0])
-      for (const kind of kinds) await this.#partSent(name, kind)
+      for (const kind of kinds)
+        await (kind.startsWith(awaited.inTab)
+          ? this.#tabsSent(name, kind)
+          : this.#partSent(name, kind))
       const areSent = this.#earlierWrites()
       while (!areSent() && !this.#isStopped)
         await new Promise<void>(look => this.#waits.set(name, look))
@@ -160,8 +177,13 @@ export class WaitingActions {
 
   /** All tabs share the work of a part, so the first answer counts, and a frozen tab does no harm. */
   async #partSent(name: string, kind: string): Promise<void> {
+    const { clock, connectivity } = this.#parts
     const answer = { isSent: false }
+    const waitMsMax = kind.startsWith(awaited.founding) ? foundingMsMax : Infinity
+    let sinceMs = clock.monotonicMs()
     while (!answer.isSent && !this.#isStopped) {
+      if (!connectivity.isReaching) sinceMs = clock.monotonicMs()
+      if (clock.monotonicMs() - sinceMs >= waitMsMax) return
       for (const ask of this.tabs) {
         const asked = this.#asked.get(ask) ?? new Set<string>()
         if (asked.has(kind)) continue
@@ -175,7 +197,26 @@ export class WaitingActions {
           () => asked.delete(kind)
         )
       }
-      await within(this.#parts.clock, askAgainMs, look => this.#waits.set(name, look))
+      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+    }
+  }
+
+  /** Any one tab may have this work, and it ends with that tab. So each that runs must answer. */
+  async #tabsSent(name: string, kind: string): Promise<void> {
+    const { clock } = this.#parts
+    const [asked, busy] = [new Set<AskParts>(), new Set<AskParts>()]
+    const askTab = async (ask: AskParts): Promise<void> => {
+      asked.add(ask)
+      await ask('count')
+      busy.add(ask)
+      await ask({ sent: kind }).finally(() => busy.delete(ask))
+      this.#lookAgain()
+    }
+    const untilMs = clock.monotonicMs() + silentTabMs
+    while (!this.#isStopped) {
+      for (const ask of this.tabs) if (!asked.has(ask)) askTab(ask).catch(() => undefined)
+      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+      if (clock.monotonicMs() >= untilMs && ![...busy].some(ask => this.tabs.has(ask))) return
     }
   }
 }

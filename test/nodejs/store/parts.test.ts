@@ -83,6 +83,23 @@ test.each([0, 1])(
   }
 )
 
+test.each([0, 1])(
+  'an action of tab %i is stored while work that only this tab has waits, and is sent after it',
+  async at => {
+    const tabs = await twoTabs()
+    const [sender, other] = at === 0 ? tabs : ([tabs[1], tabs[0]] as const)
+    const uploaded = Promise.withResolvers<void>()
+    sender.addPart({ ...partWith('note', undefined, 1).part, sent: () => uploaded.promise })
+    other.addPart({ ...partWith('note', undefined, 0).part, sent: async () => undefined })
+    await actionsOf(sender, 'ada').send('submit', null)
+    await other.put('later', null, 'write')
+    expect(await other.outbox()).toMatchObject([{ state: 'waiting' }])
+    uploaded.resolve()
+    await sender.sent()
+    expect(await other.outbox()).toEqual([])
+  }
+)
+
 test('what is no part is refused', async () => {
   const [leader] = await twoTabs()
   expect(() => leader.addPart({} as DevicePart)).toThrow(/needs a kind/)

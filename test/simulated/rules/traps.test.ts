@@ -11,6 +11,7 @@ import { anyJson } from '../../../src/bindings/actions/stored.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
 import { text, type Peer } from '../../../src/entry/public.ts'
 import { begunList, senderOf } from '../../../src/support/action-keys.ts'
+import { realSurroundings } from '../../../src/support/surroundings.ts'
 import { Stage } from './stage.ts'
 
 const notesOf = (peer: Peer) => peer.collection('notes', { of: text() })
@@ -90,7 +91,7 @@ test('a backlog leaves the inbox in a few writes, and only its refusal stays', a
   const applied = new Set<number>()
   const { peer } = stage.process(device) ?? expect.unreachable()
   const lengths = new Set<number>()
-  const { live } = new Inbox(peer, sender, new AbortController().signal)
+  const { live } = new Inbox(peer, realSurroundings, sender, new AbortController().signal)
   await cluster.ask(device, async () => {
     await Promise.all(Array.from({ length: count }, (_, at) => actions.send('count', at)))
     live.subscribe(({ value = [] }) => lengths.add(value.length))
