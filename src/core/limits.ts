@@ -208,6 +208,13 @@ export const editedEntriesMax = 10_000
  * one that is put back counts anew.
  */
 export const knownCountersMax = 20_000
+/**
+ * Memory of a page or process for the entries with fields that it does not know. One that it has
+ * forgotten loses those fields if it is put back.
+ */
+export const unknownFieldsBytesMax = 33_554_432
+/** The longest time between the put and the delete of a move. */
+export const movingMsMax = 600_000
 /** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */
 export const cancelledCountsMax = 128
 /**

@@ -256,9 +256,10 @@ export interface Collection<Value> extends CollectionReads<Value> {
       | [context: ContextInput, value: Value, options?: PutOptions | undefined]
   ): Promise<PutResult>
   /**
-   * Calls `change` once and writes its result. If a live value of this tab shows the entry,
-   * `change` gets that value within the call, also while the device is connecting. Otherwise, and with
-   * the option `r` or `requestId`, it is called when the entry has been read. Fails with
+   * Calls `change` and writes its result. If a live value of this tab shows the entry, `change` gets
+   * that value within the call. While the device is connecting, that holds only for a data type, and
+   * `change` is called a second time if its result would undo what others have done since. Otherwise,
+   * and with the option `r` or `requestId`, it is called once, when the entry has been read. Fails with
    * `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it
    * cannot be read. If the result is the value that the owners have of a data type, nothing is
    * written, and the call answers with `w: 0`.

@@ -46,6 +46,12 @@ export interface DataType<Value> {
   readonly storedName?: string
   /** The type of a record's field, or of a map's values. */
   typeOf?(name: string): DataType<unknown> | undefined
+  /** The same for a stored node, by its name. */
+  typeAt?(name: string): DataType<unknown> | undefined
+  /** Only for a record or a map. It is equal for those that have the same fields. */
+  readonly shape?: string
+  /** True if a register has a value that does not fit, and shows its fallback. */
+  hides?(node: DotNode): boolean
   /** What a record's field shows while it is not set. */
   fallbackOf?(name: string): unknown
   read(node: DotNode): Value

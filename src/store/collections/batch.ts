@@ -13,7 +13,7 @@ import { kindOf } from '../../support/text.ts'
 import type { Batch, BatchEntryOptions, BatchResult } from '../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../api/requests.ts'
 import { checkRequestOptions } from '../input/options.ts'
-import { PendingEdit, type PendingEdits } from '../mirror/edits.ts'
+import { hasValue, PendingEdit, type PendingEdits } from '../mirror/edits.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../requests/update.ts'
@@ -88,8 +88,10 @@ export async function writeBatch(
     return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {
-    const result = await clearings.allInTurn(keys, () =>
-      link.call('batch', { signal: request.signal, back }, asked, request)
+    const result = await parts.collections.amending.after(() =>
+      clearings.allInTurn(keys, () =>
+        link.call('batch', { signal: request.signal, back }, asked, request)
+      )
     )
     batch.noteSuccess()
     await release(true)
@@ -104,6 +106,8 @@ class CollectedBatch {
   readonly #edits: Edit[] = []
   readonly #byName = new Map<string, Edit>()
   readonly #writers: Writer[] = []
+  /** Stands for this batch in the memory of moves, which must not keep its values alive. */
+  readonly #name = {}
   #steps = 0
   #bytes = 0
   /** Of the values that were copied while the application's function ran. */
@@ -194,17 +198,23 @@ class CollectedBatch {
     [id, given, options]: readonly unknown[]
   ): void {
     const entry = entryKey(list, id)
-    const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
+    const format = formats(
+      id as string,
+      (options as BatchEntryOptions | undefined)?.expiresAt,
+      this.#name
+    )
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
       const writer = this.#parts.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
       return format.write(siblings, value, writer, isKept)
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
-    const patience = (): Patience =>
-      this.#parts.edits.shown(key)?.siblings.some(({ value }) => value !== undefined) === true
-        ? 'never'
-        : 'always'
+    // But an update of yesterday's copy would undo what others have done since.
+    const patience = (): Patience => {
+      const shown = this.#parts.edits.shown(key)
+      const isFit = shown !== undefined && (shown.isEditable || kind === 'delete')
+      return isFit && hasValue(shown.siblings) ? 'never' : 'always'
+    }
     switch (kind) {
       case 'put': {
         const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0

@@ -24,11 +24,15 @@ import type {
   WriteOptions
 } from '../api/requests.ts'
 import { KnownCounts } from './data-types/known-counts.ts'
+import { amended, type Amendment, type Site } from './data-types/moves.ts'
+import { UnknownFields } from './data-types/unknown-fields.ts'
+import { decodeStore, encodeStore } from './data-types/dot-store.ts'
 import { validated } from './data-types/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { noContext } from '../mirror/edits.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
+import { Amending } from './amending.ts'
 import { checkedFormat } from './checked-format.ts'
 import type { Clearings } from './clearing.ts'
 import {
@@ -80,6 +84,8 @@ export class Collections {
   /** By the `update` of each collection, which a copy of its object has too. */
   readonly #writings = new WeakMap<object, EntryWriting>()
   readonly #counts = new KnownCounts()
+  readonly #fields = new UnknownFields()
+  readonly amending = new Amending()
 
   constructor(parts: CollectionParts) {
     this.#parts = parts
@@ -102,10 +108,11 @@ export class Collections {
     { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
     inner: Formats<Value>
   ): Formats<Value> {
-    return (id, expiresAt) => {
+    return (id, expiresAt, batch) => {
+      const plainFormat = inner(id, expiresAt, batch)
       const format = isEncrypted(codec)
-        ? codec.wrap(inner(id), this.#parts, [list, checkedId(id)])
-        : inner(id)
+        ? codec.wrap(plainFormat, this.#parts, [list, checkedId(id)])
+        : plainFormat
       return check === undefined ? format : checkedFormat(format, check, { list, id, expiresAt })
     }
   }
@@ -132,25 +139,47 @@ export class Collections {
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
     const { editor } = this.#parts
-    const { needsDots } = plain(given.of)
+    const type = plain(given.of)
     const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
-    const formats = this.#formats(list, given, id =>
-      dataTypeFormat(given, metNewer, needsDots ? this.#counts.of(list, id) : undefined)
-    )
+    const formats = this.#formats(list, given, (id, _expiresAt, batch) => {
+      const site: Site = {
+        list,
+        id,
+        batch,
+        nowMs: () => editor.nowMs,
+        amend: amendment =>
+          this.amending.add(JSON.stringify([list, id]), amendment, all =>
+            this.#amend(list, id, given, all)
+          )
+      }
+      return dataTypeFormat(
+        given,
+        metNewer,
+        type.needsDots ? this.#counts.of(site) : undefined,
+        type.shape === undefined ? undefined : this.#fields.of(site, type, given.version ?? 1)
+      )
+    })
     return {
       ...collectionReads(this.#parts, list, formats, true),
       ...(isEncrypted(given.of) && { isEncrypted: true }),
-      type: plain(given.of),
+      type,
       in: group => this.#ofDataType(groupOf(list, group), given),
-      clear: this.#clearOf(list, formats),
+      clear: options =>
+        this.amending.after(async () => {
+          const result = await this.#clearOf(list, formats)(options)
+          for (const each of [list, ...(options?.groups ?? []).map(group => groupOf(list, group))])
+            for (const memory of [this.#counts, this.#fields])
+              memory.noteCleared(each, editor.nowMs)
+          return result
+        }),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
         const change = { isPut: true, valueAfter: () => copy }
-        return editor.write(key, formats(id, options?.expiresAt), change, {
-          ...options,
-          expiresAt: options?.expiresAt ?? Infinity
-        })
+        const expiresAt = options?.expiresAt ?? Infinity
+        return this.amending.after(() =>
+          editor.write(key, formats(id, options?.expiresAt), change, { ...options, expiresAt })
+        )
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
@@ -158,16 +187,40 @@ export class Collections {
         // A check needs the entry. If that is not shown, the delete reads it first.
         const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
         if (isChecked) this.#check(key, ofEntry)
-        if (isChecked && !isEncrypted(given.of)) return editor.delete(key, ofEntry, options)
+        if (isChecked && !isEncrypted(given.of))
+          return this.amending.after(() => editor.delete(key, ofEntry, options))
         const staying: Expected['staying'] = shown => {
           ofEntry.noteDelete?.(shown)
           return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         }
-        return editor.showing(key, { staying }, options, () =>
-          this.#deleteOpened(key, ofEntry, options)
+        return this.amending.after(() =>
+          editor.showing(key, { staying }, options, () => this.#deleteOpened(key, ofEntry, options))
         )
       }
     }
+  }
+
+  /** Writes nothing if the entry has gone, or lacks nothing. */
+  async #amend<Value>(
+    list: string,
+    id: string,
+    given: DataTypeCollectionOptions<Value>,
+    amendments: readonly Amendment[]
+  ): Promise<void> {
+    const inner = dataTypeFormat(given)
+    const write: Format<unknown>['write'] = (siblings, _value, writer) => {
+      const merged = inner.merge(siblings)
+      const store = merged && amended(decodeStore(merged), amendments, writer)
+      if (store === undefined) throw new Unchanged()
+      return encodeStore(store)
+    }
+    const format = this.#formats<unknown>(list, { of: given.of }, () => ({ ...inner, write }))(id)
+    const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
+    await this.#parts.editor
+      .write(entryKey(list, id), format, change, {})
+      .catch((error: unknown) => {
+        if (!(error instanceof Unchanged)) throw error
+      })
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
@@ -282,7 +335,9 @@ export class Collections {
       return next
     }
     try {
-      return await this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
+      return await this.amending.after(() =>
+        this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
+      )
     } catch (error) {
       if (error instanceof Unchanged) return undefined
       if (error instanceof AlreadyStored) return this.#resultOf(key, error.sibling, options)

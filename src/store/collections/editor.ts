@@ -2,14 +2,18 @@
  * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
  * written by a call of the running peer.
  *
- * An update of a value that this tab shows is made to that value, whatever the connection is doing,
- * because a text field that waits loses the letters that are typed meanwhile. A put or a delete is
- * shown at once too, but it is made to what is shown only if that is current, or if the device
- * knows that it is offline. Any other edit is made to what the running peer reads. Either way the
- * application's function runs once. What others have written meanwhile is merged with the result,
- * like any concurrent write.
+ * An edit is made to what this tab shows if that is *fit*: it is current, the device knows that it
+ * is offline, or the user has just made such an edit to it. Any other edit is made to what the
+ * running peer reads. What others have written meanwhile is merged with the result, like any
+ * concurrent write.
+ *
+ * An *early* update is one of a data type that is on the screen and not fit, as just after a start.
+ * It is made at once too, because a text field that waits loses the letters that are typed
+ * meanwhile. But it is sent only when the owners have answered, and is made again to their value if
+ * it would undo a change. Only then does the application's function run twice.
  */
-import { equalBytes } from '../../core/bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
@@ -22,6 +26,7 @@ import {
   type requestOptions
 } from '../input/options.ts'
 import { hasValue, PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
+import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
 import { textOf } from '../../support/text.ts'
 import { within } from '../runtime/wait.ts'
@@ -33,11 +38,15 @@ import { isAtOwners, type Format } from './formats.ts'
 import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
+/** An edit is made to a fit value on the screen, to another one there, or to what is read. */
+type Basis = 'fit' | 'early' | 'read'
 type Key = string | readonly [list: string, id: string]
 
 export interface ValueChange<Value> {
   /** A put needs no earlier value, so it takes a key that is not known yet as absent. */
   readonly isPut: boolean
+  /** True for a change that must reach the disk at once, and so waits for no owner. */
+  readonly isUrgent?: boolean
   /** Makes the new value. It may throw, which ends the edit. */
   valueAfter(siblings: Siblings): Value
 }
@@ -64,12 +73,16 @@ export class AlreadyStored extends Error {
 
 /** An expiry that is further away than this comes after the end of its call. */
 const callMsMax = 3_600_000
+/** The longest pause within a run of edits, and the number of entries whose runs are remembered. */
+const runs = { pauseMs: 5000, entriesMax: 64 } as const
 
 export class Editor {
   readonly #link: Link
   readonly #edits: PendingEdits
   readonly #clearings: Clearings
   readonly #actors: Actors
+  /** When each entry last had an edit that was made to a fit value. */
+  readonly #runs = new RecentMap<string, number>(runs.entriesMax)
 
   constructor(link: Link, edits: PendingEdits, clearings: Clearings) {
     this.#link = link
@@ -130,7 +143,8 @@ export class Editor {
         made = make(base, true)
         edit.previous = previous
       }
-    if (shown !== undefined && mayBeMade && this.#isFit(shown, !change.isPut)) {
+    const basis = mayBeMade ? this.#basisOf(edit, shown, format, change.isPut) : 'read'
+    if (shown !== undefined && basis !== 'read') {
       made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
       edit.previous = shown.edit
       onScreen = made.own.value
@@ -184,10 +198,14 @@ export class Editor {
         each => made && shown?.isStale?.(each) && !made.base.some(({ dot }) => dot === each.dot)
       )
       const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
+      if (made !== undefined && edit.isEarly && mustBeRemade(edit, format, made, others, isKept)) {
+        edit.isRemade = true
+        made = writer = undefined
+      }
       // A page that is being left edits a copy that it was offered earlier. What has reached the
       // screen since then stays there.
       const beside = standIn && this.#edits.shown(edit.key)?.siblings
-      const value = this.#withUnseen(format, made ?? make(siblings, isKept, beside), others)
+      const value = this.#withUnseen(format, made ?? make(others, isKept, beside), others)
       edit.setRequest(plan.requestId)
       if (made === undefined) this.#edits.show(edit)
       // Others may have written or deleted since the change saw the value. The result lasts as long
@@ -202,14 +220,12 @@ export class Editor {
       const seen = leavingOut(plan.seen, stale)
       return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs }
     }
-    // `patience` says when the running peer waits for the owners (`requests/edit-basis.ts`). An
-    // edit that is made already gains nothing by waiting, and a reload meanwhile would lose it.
-    const patience = made !== undefined ? 'never' : change.isPut ? 'if-known' : 'always'
     // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
     // not replace that one, and could even lose to it.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
       : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+    const patience = patienceOf(change, basis, asShown)
     const rendered = renderedAmong(made?.base ?? [])
     const call = async (): Promise<PutResult> => {
       const written = await this.#link.call(
@@ -232,7 +248,7 @@ export class Editor {
 
   /** The writer for one edit of an entry. `name` is that of the caller's request id. */
   writer(key: Key, isPut: boolean, name?: string): Writer {
-    return this.#actors.writer(key, this.#nowMs, isPut, name)
+    return this.#actors.writer(key, this.nowMs, isPut, name)
   }
 
   /** What this tab shows of an entry, if it shows a value. */
@@ -258,7 +274,8 @@ export class Editor {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
-    const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown, false)
+    const isMade =
+      shown !== undefined && hasValue(shown.siblings) && this.#isFit(edit, shown, false)
     const rendered = renderedAmong(shown?.siblings ?? [])
     format.noteDelete?.(shown?.siblings ?? [])
     const caller = {
@@ -321,14 +338,14 @@ export class Editor {
   }
 
   #leftMs({ expiresAtMs }: CheckedRequestOptions): number {
-    return (expiresAtMs || Infinity) - this.#nowMs
+    return (expiresAtMs || Infinity) - this.nowMs
   }
 
   /**
    * The time by the servers' clocks. A device whose clock is ahead must not hide live values, or
    * date edits so that later ones lose.
    */
-  get #nowMs(): number {
+  get nowMs(): number {
     return this.#link.clock.wallMs() - this.#link.clockLeadMs
   }
 
@@ -360,11 +377,39 @@ export class Editor {
     return this.#edits.shown(key)
   }
 
-  /** Whether an edit is made to what is shown. */
-  #isFit({ isKnown, isEditable, isOnScreen, siblings }: ShownEntry, isUpdate: boolean): boolean {
-    // A tab that has just woken up may still show an overdue value. The running peer decides that.
-    if ((keptExpiryMs(siblings) || Infinity) <= this.#nowMs) return false
-    return isKnown && (isEditable || (isUpdate && isOnScreen))
+  /** What an edit is made to. It also notes in the edit whether that may be an old value. */
+  #basisOf(
+    edit: PendingEdit,
+    shown: ShownEntry | undefined,
+    { overwrites }: Format<unknown>,
+    isPut: boolean
+  ): Basis {
+    if (shown === undefined) return 'read'
+    if (this.#isFit(edit, shown, !isPut)) {
+      edit.isEarly = shown.edit?.isEarly === true
+      return 'fit'
+    }
+    const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isOverdue(shown)
+    edit.isEarly = isTypedInto && !isPut && overwrites !== undefined
+    return edit.isEarly ? 'early' : 'read'
+  }
+
+  /** A run of updates that began on a fit value goes on through a reconnect. */
+  #isFit({ key }: PendingEdit, shown: ShownEntry, isUpdate: boolean): boolean {
+    const { isKnown, isEditable, isOnScreen } = shown
+    const [entry, { nowMs }] = [toMapKey(key), this]
+    const isInRun =
+      isUpdate &&
+      isOnScreen &&
+      Math.abs(nowMs - (this.#runs.get(entry) ?? -Infinity)) < runs.pauseMs
+    const isFit = isKnown && (isEditable || isInRun) && !this.#isOverdue(shown)
+    if (isFit) this.#runs.set(entry, nowMs)
+    return isFit
+  }
+
+  /** A tab that has just woken up may still show an overdue value. The running peer decides that. */
+  #isOverdue({ siblings }: ShownEntry): boolean {
+    return (keptExpiryMs(siblings) || Infinity) <= this.nowMs
   }
 
   /**
@@ -403,6 +448,34 @@ export class Editor {
       dot: `${replicaId}:0`
     }
   }
+}
+
+/**
+ * When the running peer waits for the owners (`requests/edit-basis.ts`). An edit of a fit value
+ * gains nothing by waiting. An early one waits only if it can be stored meanwhile.
+ */
+function patienceOf(
+  { isPut, isUrgent }: ValueChange<unknown>,
+  basis: Basis,
+  asShown: ShownEdit | undefined
+): Patience {
+  if (isUrgent === true || basis === 'fit') return 'never'
+  if (basis === 'early') return asShown === undefined ? 'never' : 'drafted'
+  return isPut ? 'if-known' : 'always'
+}
+
+/** True if an early update would undo what others have done, or contains one that would have. */
+function mustBeRemade(
+  { previous }: PendingEdit,
+  format: Format<unknown>,
+  { base, own }: Made,
+  theirs: Siblings,
+  isKept: boolean | undefined
+): boolean {
+  if (previous?.isRemade === true) return true
+  // That a kept copy is missing says nothing of the entry.
+  const isUnknown = isKept === true && theirs.length === 0
+  return !isUnknown && format.overwrites?.(base, [own], theirs) === true
 }
 
 function shownEdit(

@@ -11,7 +11,7 @@ import type {
   Encrypted,
   Item
 } from '../api/collections.ts'
-import type { DataType, Edit } from '../api/data-types.ts'
+import type { DataType } from '../api/data-types.ts'
 import type { SiblingInfo } from '../api/requests.ts'
 import { hasAttempt, writtenBy } from './data-types/attempts.ts'
 import {
@@ -22,7 +22,7 @@ import {
   sortedJson,
   type DotStore
 } from './data-types/dot-store.ts'
-import { edited } from './data-types/edit.ts'
+import { edited, trial } from './data-types/edit.ts'
 import type { EntryCounts } from './data-types/known-counts.ts'
 import {
   mergeUpgraded,
@@ -31,7 +31,9 @@ import {
   upgradeOf,
   withOriginal
 } from './data-types/originals.ts'
+import { overwrites } from './data-types/overwriting.ts'
 import { retired } from './data-types/retirement.ts'
+import type { EntryFields } from './data-types/unknown-fields.ts'
 import { isProvisional } from '../outbox/provisional.ts'
 import { validated } from './data-types/schema.ts'
 import type { Writer } from './data-types/actors.ts'
@@ -40,6 +42,8 @@ import { lastWritten } from '../../support/last-write-wins.ts'
 import { ownBytes, textOf } from '../../support/text.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Random } from '../../ports/random.ts'
+
+type Siblings = readonly SiblingInfo[]
 
 export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion'>
 
@@ -65,10 +69,15 @@ export interface Format<Value> {
    */
   contains(siblings: readonly SiblingInfo[], request: string): boolean
   /**
-   * Is told the siblings that are being deleted. Only a data type that may have counters wants to
-   * know. Never throws.
+   * Is told the siblings that are being deleted. Only a data type that may have counters or fields
+   * wants to know. Never throws.
    */
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
+  /**
+   * Only for a data type. True if the edit that has made `own` of `base` would undo a change that
+   * `theirs` have, were it merged with them.
+   */
+  readonly overwrites?: ((base: Siblings, own: Siblings, theirs: Siblings) => boolean) | undefined
   /**
    * True for a data type. A codec may give a sibling's own bytes too, after the application has
    * changed them in place.
@@ -88,9 +97,10 @@ export interface Sealer {
 
 /**
  * The format of each entry of a list. Encryption binds it to the entry's id. A write adds its
- * option `expiresAt`, for the check.
+ * option `expiresAt`, for the check. A batch names itself, so that its puts and deletes are known
+ * to belong together.
  */
-export type Formats<Value> = (id: string, expiresAt?: number) => Format<Value>
+export type Formats<Value> = (id: string, expiresAt?: number, batch?: object) => Format<Value>
 
 export interface Wrapper<Inner> extends Encrypted<Inner> {
   readonly wrap: <Value>(
@@ -110,13 +120,14 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 }
 
 /**
- * `metNewer` is called for each read of an entry of a higher version. With `counts`, it is the
- * format of one entry.
+ * `metNewer` is called for each read of an entry of a higher version. With `counts` or `fields`,
+ * it is the format of one entry.
  */
 export function dataTypeFormat<Value>(
   { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
   metNewer?: (version: number) => void,
-  counts?: EntryCounts
+  counts?: EntryCounts,
+  fields?: EntryFields
 ): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
@@ -154,11 +165,13 @@ export function dataTypeFormat<Value>(
   return {
     statesChanges: true,
     noteDelete:
-      counts &&
+      (counts ?? fields) &&
       (siblings => {
         try {
           const store = upgraded(merged(siblings))
-          if (store !== undefined) counts.note(store.root, 'delete')
+          if (store === undefined) return
+          counts?.note(store.root, 'delete')
+          fields?.note(store, 'delete')
         } catch {
           // Nobody can put back a value that cannot be read.
         }
@@ -172,6 +185,7 @@ export function dataTypeFormat<Value>(
         // An upgrade will give the counters of an older entry other counts.
         if (store.version >= version || upgrade === undefined)
           counts?.note(store.root, siblings.every(isAtOwners) ? latestTimeOf(siblings) : Infinity)
+        fields?.note(store, 'read')
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         return { value, values, ...(isNewer && { newerVersion: store.version }) }
       }),
@@ -192,16 +206,25 @@ export function dataTypeFormat<Value>(
       held = upgraded(held)
       const edit = { isPut: writer.isPut, hybridTime: latestTimeOf(siblings) }
       const written = edited(
-        of,
+        // A field that this version does not know may be a set, which needs a dot.
+        held === undefined && fields?.mayCarry() === true ? { ...of, needsDots: true } : of,
         held,
         version,
         value,
         writer,
-        after => counts?.carriedInto(held, after, edit) ?? after
+        (after, dotted) => {
+          const counted = counts?.carriedInto(held, after, edit) ?? after
+          return fields?.carriedInto(held, counted, dotted) ?? counted
+        }
       )
       const store =
         held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
+    },
+    overwrites: (...sides) => {
+      const [base, own, theirs] = sides.map(side => upgraded(merged(side))?.root)
+      if (theirs === undefined) return base !== undefined
+      return overwrites(base ?? emptyNode, own ?? emptyNode, theirs)
     },
     merge: siblings => {
       const store = merged(siblings)
@@ -209,17 +232,6 @@ export function dataTypeFormat<Value>(
     },
     contains: (siblings, request) => storesOf(siblings).some(store => hasAttempt(store, request))
   }
-}
-
-/** A type checks a value by writing it. Nothing is kept of this edit. */
-const trial: Edit = {
-  kind: 'put',
-  actor: '',
-  counter: 1,
-  wallMs: 0,
-  isNew: true,
-  registerActor: '',
-  upgraders: new Map()
 }
 
 /** A value as it is read once it is stored. A set is sorted then. */

@@ -61,6 +61,10 @@ export class PendingEdit {
   makeNow: ((previous: PendingEdit | undefined, stored: Siblings | undefined) => void) | undefined
   /** The edit whose result this one was made to, until the running peer has this one. */
   previous: PendingEdit | undefined
+  /** True for an update of a value that may be old, and for those that are made to its result. */
+  isEarly = false
+  /** True if an early update was made again. Those that were made to its first result must be too. */
+  isRemade = false
   /** Why it must not be written any more. */
   failure: StoreError | undefined
   /**
@@ -242,7 +246,7 @@ export class PendingEdits {
   #failed(edit: PendingEdit, error: unknown): void {
     const failed = new Set<PendingEdit | undefined>([edit])
     this.#remove(edit, each => {
-      if (!failed.has(each.previous)) return false
+      if (!failed.has(each.previous) || edit.isRemade) return false
       failed.add(each)
       each.failure = followsFailure(error)
       each.onFailure?.()

@@ -25,11 +25,12 @@ import type { Reading, Reads } from './reads.ts'
 /**
  * When an edit waits for the owners.
  * - `always`: also for a connection that is on its way.
+ * - `drafted`: the same, for an edit that is made already, and is stored as a draft meanwhile.
  * - `if-known`: for such a connection only if the device knows a write of the key.
  * - `if-online`: never for such a connection.
  * - `never`: the edit is made already.
  */
-export type Patience = 'always' | 'if-known' | 'if-online' | 'never'
+export type Patience = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
 
 /**
  * How long a write that is on the screen may stay off the disk for the owners' answer. On a quick
@@ -50,6 +51,7 @@ export class EditBasis {
   readonly #waits = new Map<string, () => void>()
   /** Each is told the key that has begun to be hurried. */
   readonly #onHurry = new Set<(name: string) => void>()
+  readonly #shownDrafts = new Set<OutboxEntry>()
   #isEnding = false
 
   constructor(run: Run, reads: Reads, view: LocalView, outbox: Outbox) {
@@ -140,6 +142,41 @@ export class EditBasis {
     return this.#storeDraft(write, request.call === undefined ? [] : [request.call])
   }
 
+  /**
+   * Stores a draft of an edit that is on the screen, which `drafted` makes of what the view has. It
+   * takes the place of the draft that it was made to. Returns the function that drops it.
+   */
+  draftShown(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    base: readonly (Uint8Array | undefined)[],
+    drafted: (local: Reading) => Write
+  ): () => void {
+    let draft: OutboxEntry | undefined
+    let isOver = false
+    const drop = (each: OutboxEntry): void => {
+      if (this.#shownDrafts.delete(each)) void this.#outbox.drafts.drop(each)
+    }
+    const isInBase = ({ key: other, value }: OutboxEntry): boolean =>
+      equalBytes(other, key) && base.some(seen => seen && value && equalBytes(seen, value))
+    const store = (local: Reading): void => {
+      if (isOver || this.#run.tickets?.grants('write', key) === false) return
+      draft = this.#storeDraft(drafted(local), [])
+      if (draft === undefined) return
+      for (const earlier of [...this.#shownDrafts].filter(isInBase)) drop(earlier)
+      this.#shownDrafts.add(draft)
+    }
+    // The real write meets the same fault, and reports it.
+    if (this.#outbox.takes(key, request))
+      this.#readView(key, request)
+        .then(store)
+        .catch(() => undefined)
+    return () => {
+      isOver = true
+      if (draft !== undefined) drop(draft)
+    }
+  }
+
   /** What the view has, if the write goes through the outbox and `read` is slow. */
   async localIfSlow(
     key: Uint8Array,
@@ -220,7 +257,9 @@ export class EditBasis {
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
     if (
       !isDecided() &&
-      (patience === 'always' || (patience === 'if-known' && (await this.#wasWritten(key))))
+      (patience === 'always' ||
+        patience === 'drafted' ||
+        (patience === 'if-known' && (await this.#wasWritten(key))))
     )
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)

@@ -171,7 +171,7 @@ export class Requests {
     // A user makes two edits in one task, and closes the page. It may not live to see a second
     // commit. So an edit that a tab has shown shares the commit of the one before it.
     const entered =
-      call.shown?.requestId !== undefined && this.#turns.isTaken(key)
+      call.shown?.requestId !== undefined && call.patience !== 'drafted' && this.#turns.isTaken(key)
         ? this.#outbox.expectWrite()
         : undefined
     const again = (outcome: PutOutcome): PutResult =>
@@ -179,19 +179,25 @@ export class Requests {
     const once = this.#once(key, request, again, turn =>
       this.#updates.run(key, call, request, turn)
     )
+    let dropDraft: (() => void) | undefined
     const update = (turn: Turn): Promise<PutResult> => {
       const end = (): void => {
+        dropDraft?.()
         entered?.()
         turn.end()
       }
       return once({ ...turn, end })
     }
-    // An update that has yet to run is not on the screen, and must not cost the one before it the
-    // owners' answer.
-    const inTurn = (): Promise<PutResult> =>
-      call.patience === 'always'
-        ? this.#turns.run(key, waitOf(request), update)
-        : this.#inTurn(key, request, update)
+    // An update that has yet to run is not on the screen, and one with a draft is on the disk. They
+    // must not cost the one before them the owners' answer.
+    const inTurn = (): Promise<PutResult> => {
+      if (call.patience === 'always') return this.#turns.run(key, waitOf(request), update)
+      if (call.patience !== 'drafted') return this.#inTurn(key, request, update)
+      dropDraft = call.shown && this.#updates.draftShown(key, call.shown, request)
+      return this.#turns
+        .run(key, { ...waitOf(request), timeoutMs: undefined }, update)
+        .finally(dropDraft)
+    }
     return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
   }
 

@@ -196,6 +196,17 @@ export class Updates {
     return written
   }
 
+  /**
+   * Keeps an edit that is on the screen on the disk while it waits for its turn and for the owners.
+   * The returned function ends that.
+   */
+  draftShown(key: Uint8Array, shown: ShownEdit, request: CheckedRequestOptions): () => void {
+    return this.#basis.draftShown(key, request, shown.base, ({ record }) => {
+      const requestId = this.#writes.nextRequest()
+      return plannedAsWrite(key, this.#asShown(shown, record, requestId), false)
+    })
+  }
+
   /** The real write is made afterwards, because it must replace what the owners have. */
   async #draftWrite(
     key: Uint8Array,
@@ -351,7 +362,7 @@ export class Updates {
     } catch (error) {
       // A draft stands for the edit already.
       if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
-      write = this.#asShown(shown, reading.record, plan)
+      write = this.#asShown(shown, reading.record, plan.requestId)
     }
     // An earlier edit failed while the caller's function ran. The new value contains that edit, so
     // writing it would save what the user has just been told was not saved.
@@ -375,7 +386,7 @@ export class Updates {
   #asShown(
     { value, base, expiresAtMs }: ShownEdit,
     record: WholeRecord,
-    { requestId }: WritePlan
+    requestId: RequestId
   ): PlannedWrite {
     const isSeen = (other: Uint8Array): boolean =>
       base.some(seen => seen !== undefined && equalBytes(seen, other))

@@ -5,6 +5,7 @@ import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Peer } from '../../../src/entry/public.ts'
 import { leftUndone, takeOutAgain } from './absence.ts'
 import type { Device, World } from './device.ts'
+import { spendEvening } from './evening.ts'
 import { deleteDrafts } from './full-servers.ts'
 import { tokensIn, type Work } from './ledger.ts'
 import type { Screen } from './screen.ts'
@@ -69,6 +70,7 @@ export async function endDay(world: World): Promise<void> {
   for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
   ledger.checkEnd(times, work => fateInTeam(world, work))
   if (scene.hasTeams) checkErased(world)
+  await spendEvening(world, backEnd.peer)
 }
 
 async function endTeams(world: World): Promise<void> {

@@ -42,10 +42,37 @@ export const dayBugs: readonly PlantedBug[] = [
     name: 'typing-waits-for-the-connection',
     breaks: 'letters that are typed just after a start are lost',
     file: 'store/collections/editor.ts',
-    find: 'isEditable || (isUpdate && isOnScreen)',
-    replace: 'isEditable || (isUpdate && isOnScreen && false)',
+    find: 'shown.isOnScreen && !this.#isOverdue(shown)',
+    replace: 'shown.isOnScreen && this.#isOverdue(shown)',
     day: true,
     check: 'SWALLOWED'
+  },
+  {
+    name: 'equal-count-is-taken-for-a-move',
+    breaks: 'two new counts become one, because another list has the same count',
+    file: 'store/collections/data-types/known-counts.ts',
+    find: '(isReturning ? read : undefined)',
+    replace: '(isReturning || true ? read : undefined)',
+    day: true,
+    check: 'MISCOUNTED'
+  },
+  {
+    name: 'early-update-is-never-remade',
+    breaks: 'an update at a start brings back an entry that was deleted yesterday',
+    file: 'store/collections/editor.ts',
+    find: '!isUnknown && format.overwrites',
+    replace: 'isUnknown && format.overwrites',
+    day: true,
+    check: 'UNDONE'
+  },
+  {
+    name: 'delete-amends-nothing',
+    breaks: 'an old page that puts a card before it deletes it drops its due date',
+    file: 'store/collections/data-types/unknown-fields.ts',
+    find: 'for (const target of targets)',
+    replace: 'for (const target of targets.slice(0, 0))',
+    day: true,
+    check: 'DROPPED'
   },
   {
     name: 'frozen-tab-keeps-the-sending-lock',

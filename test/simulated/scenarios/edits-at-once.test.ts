@@ -5,12 +5,15 @@
 import { describe, expect, test, vi } from 'vitest'
 import {
   counter,
+  encrypted,
   json,
+  map,
   record,
   text,
   type Peer,
   type StoreError,
-  type UpdateOptions
+  type UpdateOptions,
+  type ValueOf
 } from '../../../src/entry/public.ts'
 import { ada, addTab, aRequest, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
@@ -159,6 +162,110 @@ describe('just after a start, while the device is still connecting,', () => {
     await cluster.run(5000)
     expect(entry.snapshot().value).toEqual({ title: 'Oat milk', amount: 5 })
   })
+})
+
+describe('an update at a start, of a kept value that Ada has changed meanwhile,', () => {
+  const trip = record({ hotel: text(), visits: counter(), stops: map(record({ note: text() })) })
+  const rome = { hotel: 'Aurora', visits: 0, stops: { forum: { note: '' } } }
+  type Trip = ValueOf<typeof trip>
+  const key = { id: 'key', key: new Uint8Array(32).fill(7) }
+  const kinds = {
+    plain: (peer: Peer) => peer.collection('trips', { of: trip }),
+    encrypted: (peer: Peer) => peer.collection('trips', { of: encrypted(trip, [key]) }),
+    codec: (peer: Peer) =>
+      peer.collection('trips', { codec: json<Trip>(), merge: 'last-write-wins' })
+  }
+  const visit = (old?: Trip) => old && { ...old, visits: old.visits + 1 }
+
+  async function started(kind: keyof typeof kinds, changed: Trip | undefined) {
+    const { cluster, tab } = await farDevice(1)
+    const trips = kinds[kind]
+    await cluster.ask(tab, peer => trips(peer).update('rome', () => rome))
+    await cluster.stop(tab)
+    await cluster.ask<unknown>(ada, peer =>
+      changed === undefined ? trips(peer).clear() : trips(peer).update('rome', () => changed)
+    )
+    await cluster.restart(tab)
+    const peer = await cluster.ask(tab, async each => each)
+    const entry = trips(peer).liveEntry('rome')
+    entry.subscribe(() => undefined)
+    await cluster.runUntil(() => entry.snapshot().isKnown)
+    expect(entry.snapshot()).toMatchObject({ value: rome, from: 'kept' })
+    const end = async (...calls: Promise<unknown>[]) => {
+      await cluster.ask(tab, () => Promise.all(calls))
+      await cluster.run(5000)
+      const { value } = await cluster.ask(ada, each => trips(each).get('rome'))
+      expect(entry.snapshot().value).toEqual(value)
+      return value
+    }
+    return { cluster, tab, peer, trips: trips(peer), entry, end }
+  }
+
+  describe.each(['plain', 'encrypted', 'codec'] as const)('in a %s collection,', kind => {
+    test('does not bring a deleted entry back', async () => {
+      const { trips, end } = await started(kind, undefined)
+      expect(await end(trips.update('rome', visit), trips.update('rome', visit))).toBeUndefined()
+    })
+
+    test('does not bring a removed key back, and counts once', async () => {
+      const { trips, end } = await started(kind, { ...rome, stops: {} })
+      const noted = trips.update(
+        'rome',
+        old =>
+          old && { ...old, visits: 1, stops: old.stops['forum'] ? { forum: { note: 'Hot' } } : {} }
+      )
+      expect(await end(noted, trips.update('rome', visit))).toEqual({
+        ...rome,
+        visits: 2,
+        stops: {}
+      })
+    })
+
+    test('builds on her value of a field', async () => {
+      const { trips, end } = await started(kind, { ...rome, hotel: 'Bellavista' })
+      const starred = trips.update('rome', old => old && { ...old, hotel: `${old.hotel} *` })
+      expect((await end(starred))?.hotel).toBe('Bellavista *')
+    })
+
+    test('waits for her value in a batch too', async () => {
+      const { peer, trips, end } = await started(kind, undefined)
+      expect(await end(peer.batch(batch => batch.update(trips, 'rome', visit)))).toBeUndefined()
+    })
+  })
+
+  test('is shown within its call, and runs once if it undoes nothing', async () => {
+    const { trips, entry, end } = await started('plain', { ...rome, hotel: 'Bellavista' })
+    const change = vi.fn(visit)
+    const updated = trips.update('rome', change)
+    expect(entry.snapshot().value?.visits).toBe(1)
+    expect(await end(updated)).toEqual({ ...rome, hotel: 'Bellavista', visits: 1 })
+    expect(change).toHaveBeenCalledOnce()
+  })
+
+  test('outlives a crash while it waits, with those behind it', async () => {
+    const { cluster, tab, trips } = await started('plain', { ...rome, hotel: 'Bellavista' })
+    for (let count = 0; count < 3; count++) trips.update('rome', visit).catch(() => undefined)
+    await cluster.run(50)
+    cluster.crash(tab)
+    cluster.start(tab)
+    await cluster.run(10_000)
+    const { value } = await cluster.ask(ada, peer => kinds.plain(peer).get('rome'))
+    expect(value).toEqual({ ...rome, hotel: 'Bellavista', visits: 3 })
+  })
+})
+
+test('typing into a value of a codec goes on while a lost connection is dialled again', async () => {
+  const { cluster, tab } = await farDevice(1)
+  const peer = await cluster.ask(tab, async each => each)
+  const cart = carts(peer).liveEntry('a')
+  cart.subscribe(() => undefined)
+  await cluster.run(3000)
+  await cluster.ask(tab, () => carts(peer).update('a', () => ['t']))
+  await cluster.stop(ada)
+  await cluster.run(400)
+  const typed = carts(peer).update('a', () => ['te'])
+  expect(cart.snapshot().value).toEqual(['te'])
+  await cluster.ask(tab, () => typed)
 })
 
 test('a put that still waits for the owners leaves the screen when it expires', async () => {

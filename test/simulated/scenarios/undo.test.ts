@@ -1,5 +1,6 @@
 /** Counters that are deleted and put back, or moved, while somebody else edits their entry. */
 import { describe, expect, test } from 'vitest'
+import { movingMsMax } from '../../../src/core/limits.ts'
 import { prng } from '../../../src/core/prng.ts'
 import {
   counter,
@@ -303,6 +304,43 @@ test('two devices that have each reset a count of 1 before, and now add 1 at onc
   await cluster.run(20_000)
   for (const device of [0, 1]) await act(device, like)
   expect((await end(peer => likes(peer).get('post'))).value).toBe(2)
+})
+
+describe('two offline devices that have read "3 milk" in last week\'s list', () => {
+  const week = (peer: Peer, number: number) =>
+    peer.collection('cards', { of: card }).in(`${number}`)
+  const add: Act = peer => week(peer, 2).put('milk', milk)
+  const remove: Act = peer => week(peer, 1).delete('milk')
+  const clear: Act = peer => week(peer, 1).clear()
+  const read: Act = peer => Promise.all([week(peer, 1).entries(), week(peer, 2).entries()])
+
+  test.each<[string, number, readonly Act[], readonly Act[]]>([
+    ['each add as much to this week', 6, [add], [add]],
+    ['add and move', 6, [add], [add, remove]],
+    ['each put it there and delete it', 3, [add, remove], [add, remove]],
+    ['move it in either order', 3, [remove, add], [add, remove]],
+    ['each put it there and clear the list', 3, [add, clear], [add, clear]]
+  ])('and %s leave %i', async (_, left, ...steps) => {
+    const { cluster, at, act, end } = await devices(peer => week(peer, 1).put('milk', milk), read)
+    cluster.partition([ada, at(2)], [at(0)], [at(1)])
+    await cluster.run(20_000)
+    for (const [device, own] of steps.entries()) for (const step of own) await act(device, step)
+    expect((await end(peer => week(peer, 2).get('milk'))).value?.amount).toBe(left)
+  })
+
+  test.each([
+    { who: 'a third has', device: 2, pauseMs: 1000 },
+    { who: 'one of them has long ago', device: 0, pauseMs: movingMsMax }
+  ])('which $who deleted, and each add 3 there, leave 6', async ({ device, pauseMs }) => {
+    const { cluster, at, act, end } = await devices(peer => week(peer, 1).put('milk', milk), read)
+    await act(device, remove)
+    await cluster.run(pauseMs)
+    for (const each of [0, 1]) await act(each, read)
+    cluster.partition([ada, at(2)], [at(0)], [at(1)])
+    await cluster.run(20_000)
+    for (const each of [0, 1]) await act(each, peer => week(peer, 1).put('milk', milk))
+    expect((await end(peer => week(peer, 1).get('milk'))).value?.amount).toBe(6)
+  })
 })
 
 function likes(peer: Peer) {

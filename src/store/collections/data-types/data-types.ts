@@ -14,6 +14,7 @@ import {
   childOf,
   compare,
   emptyNode,
+  isEntry,
   isSameJson,
   latest,
   leafOf,
@@ -39,11 +40,13 @@ export function register<Value>(
   schema?: StandardSchemaV1<Value, unknown>,
   ..._json: OnlyJson<Value>
 ): DataType<Value> {
-  return registerOf(
-    fallback,
-    'a value that fits its schema',
-    value => value !== undefined && issuesOf(schema, value) === undefined
-  )
+  const fits = (value: unknown): boolean =>
+    value !== undefined && issuesOf(schema, value) === undefined
+  const hides = (node: DotNode): boolean => {
+    const stored = latest(childOf(node, '=').values)
+    return stored !== undefined && !fits(jsonOf(stored))
+  }
+  return { ...registerOf(fallback, 'a value that fits its schema', fits), ...(schema && { hides }) }
 }
 
 /**
@@ -227,6 +230,8 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
   return {
     needsDots: types.some(([, type]) => type.needsDots),
     typeOf,
+    typeAt: name => types[childNames.indexOf(name)]?.[1],
+    shape: JSON.stringify(childNames.toSorted()),
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
       Object.fromEntries(
@@ -283,6 +288,8 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
   return {
     needsDots: true,
     typeOf: () => type,
+    typeAt: name => (isEntry(name) ? type : undefined),
+    shape: `/${type.shape ?? ''}`,
     read: node =>
       Object.fromEntries(
         namesIn(node, '/')
@@ -313,6 +320,11 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
       ])
     }
   }
+}
+
+/** An entry of a map in which this edit has changed something. */
+export function editedKey(entry: DotNode, edit: Edit): DotNode {
+  return { ...renewed(withoutSnapshots(entry), edit), values: [editOfEntry(entry, edit)] }
 }
 
 /**

@@ -18,7 +18,9 @@ import { requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
 /** A start of a device, with the formats of the entry "milk" in any list. */
 function open<Value>(world: World, device: string, options: DataTypeCollectionOptions<Value>) {
   const known = new KnownCounts()
-  const list = (name = 'today') => dataTypeFormat(options, undefined, known.of(name, 'milk'))
+  const site = { id: 'milk', nowMs: () => 0, amend: () => expect.unreachable() }
+  const list = (name = 'today') =>
+    dataTypeFormat(options, undefined, known.of({ ...site, list: name }))
   return { ...world.open(device), list }
 }
 
