@@ -158,7 +158,12 @@ export class User {
         ? undefined
         : { requestId }
     const call: Call = calling => {
+      const { madeAtMs, begins, expiresAtMs: firstExpiryMs } = edit
+      let isMade = false
       const change = (value: Value | undefined): Value | undefined => {
+        // An early update that is made again within its call leaves nothing of its first result.
+        if (isMade) Object.assign(edit, { madeAtMs, begins, expiresAtMs: firstExpiryMs })
+        isMade = true
         const isRepeated = edit.madeAtMs < Infinity
         const saw = this.#checks.madeTo(this.device, calling, edit, value)
         // Of an edit that was made twice, either version may be the one that counts.

@@ -198,9 +198,9 @@ export class Editor {
         each => made && shown?.isStale?.(each) && !made.base.some(({ dot }) => dot === each.dot)
       )
       const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
-      if (made !== undefined && edit.isEarly && mustBeRemade(edit, format, made, others, isKept)) {
+      if (made !== undefined && mustBeRemade(edit, format, made, others, isKept)) {
         edit.isRemade = true
-        made = writer = undefined
+        made = undefined
       }
       // A page that is being left edits a copy that it was offered earlier. What has reached the
       // screen since then stays there.
@@ -464,9 +464,9 @@ function patienceOf(
   return isPut ? 'if-known' : 'always'
 }
 
-/** True if an early update would undo what others have done, or contains one that would have. */
+/** True if an early update would undo what others have done, or an edit contains one that would have. */
 function mustBeRemade(
-  { previous }: PendingEdit,
+  { previous, isEarly }: PendingEdit,
   format: Format<unknown>,
   { base, own }: Made,
   theirs: Siblings,
@@ -475,7 +475,7 @@ function mustBeRemade(
   if (previous?.isRemade === true) return true
   // That a kept copy is missing says nothing of the entry.
   const isUnknown = isKept === true && theirs.length === 0
-  return !isUnknown && format.overwrites?.(base, [own], theirs) === true
+  return isEarly && !isUnknown && format.overwrites?.(base, [own], theirs) === true
 }
 
 function shownEdit(

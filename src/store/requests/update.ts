@@ -139,8 +139,9 @@ export class Updates {
     const retried = this.#retryInOutbox(key, request, turn)
     if (retried !== undefined) return retried
     const isPut = update.patience === 'if-known'
-    // A put reads first, but its caller has asked to write.
-    if (isPut) this.#run.tickets?.mustGrant('write', key)
+    // These read first, but they are on the screen already.
+    if (['if-known', 'drafted'].includes(update.patience))
+      this.#run.tickets?.mustGrant('write', key)
     const read = this.#basis.read(key, request, update.patience)
     const draft = isPut
       ? await this.#basis.draft(key, request, read, local =>

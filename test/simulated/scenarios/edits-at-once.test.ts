@@ -242,6 +242,17 @@ describe('an update at a start, of a kept value that Ada has changed meanwhile,'
     expect(change).toHaveBeenCalledOnce()
   })
 
+  test('does not win over a later put when it is made again', async () => {
+    const { peer, end } = await started('plain', { ...rome, hotel: 'Bellavista' })
+    const trips = kinds.plain(peer)
+    const calls = [
+      trips.update('rome', old => old && { ...old, hotel: 'Corso' }),
+      trips.put('rome', { ...rome, hotel: 'Diana' }),
+      trips.update('rome', visit)
+    ]
+    expect(await end(...calls)).toEqual({ ...rome, hotel: 'Diana', visits: 1 })
+  })
+
   test('outlives a crash while it waits, with those behind it', async () => {
     const { cluster, tab, trips } = await started('plain', { ...rome, hotel: 'Bellavista' })
     for (let count = 0; count < 3; count++) trips.update('rome', visit).catch(() => undefined)
