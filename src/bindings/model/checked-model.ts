@@ -45,11 +45,13 @@ export interface PageUser {
 
 /** The collections of a model on one peer. Their objects have a getter for each collection. */
 export interface OpenModel {
+  readonly peer: Peer
   /** A back end has none, and no limits. */
   page: PageUser | undefined
   team(this: void, id: string): object
   user(this: void, user: string): object
   readonly everyone: object
+  readonly all: object
 }
 
 /** The calls are here so that the script of an app without a model has none of their code. */

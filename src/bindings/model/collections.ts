@@ -37,12 +37,12 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
   const groups = new RecentMap<string, object>(groupsMax)
 
   /** A page with 100 teams opens only the collections that it shows. */
-  function groupOf(scope: CheckedCollection['scope'], group?: string): object {
+  function groupOf(scope: CheckedCollection['scope'] | 'all', group?: string): object {
     const known = groups.get(`${scope}:${group}`)
     if (known !== undefined) return known
     const all = {}
     for (const collection of collections.values()) {
-      if (collection.scope !== scope) continue
+      if (scope !== 'all' && collection.scope !== scope) continue
       let opened: object | undefined
       const get = (): object => (opened ??= open(collection, group))
       Object.defineProperty(all, collection.name, { get, enumerable: true })
@@ -72,13 +72,15 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
   }
 
   const model: OpenModel = {
+    peer,
     page: undefined,
     team: id => {
       if (typeof id === 'string') return groupOf('team', id)
       throw new StoreError('ERR_OPTIONS', 'team needs the id of a team, as a text.')
     },
     user: user => groupOf('private', userGroup(user)),
-    everyone: groupOf('public')
+    everyone: groupOf('public'),
+    all: groupOf('all')
   }
   return model
 }

@@ -211,4 +211,6 @@ export interface ModelCollections<Rules> {
   user(this: void, user: string): PrivateCollections<Rules>
   /** The public collections. */
   readonly everyone: PublicCollections<Rules>
+  /** Each collection above the groups of its teams or users, as `derive` takes it. */
+  readonly all: Rules extends { readonly types?: infer All } ? All : never
 }

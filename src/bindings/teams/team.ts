@@ -21,6 +21,9 @@ export interface TeamParts {
   spaceOf(team: string): Live<SpaceState>
 }
 
+/** For a hook that gets only the team. */
+export const partsOfTeam: WeakMap<object, TeamParts> = new WeakMap()
+
 export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
   const { rules, user } = parts
   const { id: team } = facts
@@ -53,6 +56,7 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
   const collections = parts.opened?.team(team) ?? {}
   for (const name of Object.keys(collections))
     Object.defineProperty(calls, name, { get: (): unknown => Reflect.get(collections, name) })
+  partsOfTeam.set(calls, parts)
   return calls
 }
 

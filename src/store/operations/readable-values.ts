@@ -28,11 +28,14 @@ export type ReadableValue =
  * Says what the `values` of a key hold, without knowing a collection's type. Use it in tools that
  * show any key. The siblings of a data type are merged into one `entry`, which comes first; other
  * values stay one each. A counter, set or map that holds nothing is left out of an entry, or is
- * `null`. It never throws.
+ * `null`. A delete, which a refused write has as `undefined`, is left out too. It never throws.
  *
  * @example for (const { kind, value } of readableValues((await peer.get(['items', 'milk'])).values)) console.log(kind, value)
  */
-export function readableValues(values: readonly Uint8Array[]): readonly ReadableValue[] {
+export function readableValues(
+  given: readonly (Uint8Array | undefined)[]
+): readonly ReadableValue[] {
+  const values = given.filter(bytes => bytes !== undefined)
   const each = values.map(bytes => entryOf([bytes]) ?? plainValue(bytes))
   const entries = values.filter((_bytes, index) => each[index]?.kind === 'entry')
   const merged = entries.length > 1 ? entryOf(entries) : undefined

@@ -153,7 +153,7 @@ test.each([
       error: { code: 'ERR_REJECTED', outcome: 'none', details: { reason } }
     })
     const [bytes] = ben.peer.refused().snapshot()[0]?.values ?? []
-    expect(JSON.stringify(readableValues([bytes as Uint8Array]))).toContain('Gas smell')
+    expect(JSON.stringify(readableValues([bytes, undefined]))).toContain('Gas smell')
     expect(await valueOf('1')).toEqual(changed && { ...boiler, ...changed })
     expect((await ben.team.jobs.get('1')).value?.notes).not.toBe('Gas smell')
     if (changed === undefined) return
