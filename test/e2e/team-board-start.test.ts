@@ -9,11 +9,12 @@ import {
   type PeerOptions
 } from '../../src/entry/nodejs.ts'
 import { serveTeams } from '../../src/entry/teams-server.ts'
-import { allCards, cluster, rules } from '../../web/examples/team-board/model.ts'
+import { collectionsOf } from '../../src/entry/teams.ts'
+import { cluster, model } from '../../web/examples/team-board/model.ts'
 import { patience, type Patiently } from '../../web/examples/team-board/server/patience.ts'
 import { addSampleBoard } from '../../web/examples/team-board/server/sample-board.ts'
 
-const teamsAt = (peer: Peer) => serveTeams(peer, rules, { renew: async () => {} })
+const teamsAt = (peer: Peer) => serveTeams(peer, model, { renew: async () => {} })
 const key = createKey()
 const server: PeerOptions = {
   cluster,
@@ -52,7 +53,9 @@ test('the sample board is written once, though the ring is not there yet and an 
   const boards = await boardsOf('cyd')
   expect(await boardsOf('ada')).toEqual(boards)
   expect(
-    await Promise.all(boards.map(async board => (await allCards(edge).in(board).keys()).length))
+    await Promise.all(
+      boards.map(async board => (await collectionsOf(edge, model).team(board).board.keys()).length)
+    )
   ).toEqual([11])
 })
 

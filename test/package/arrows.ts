@@ -160,7 +160,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|simulation))?|preact(\/.*)?)$/
 const examplePackages =
-  /^(dynamesh(\/.*)?|react|react-dom\/client|yjs|y-codemirror\.next|@codemirror\/.*|@tanstack\/.*|node:.*|vite|express|zod)$/
+  /^(dynamesh(\/.*)?|react|react-dom\/client|yjs|y-codemirror\.next|@codemirror\/.*|@tanstack\/.*|node:.*|vite|express|zod(\/mini)?)$/
 
 const isLayer = (name: string): name is Layer => everyLayer.some(layer => layer === name)
 

@@ -1,4 +1,5 @@
 /** `--model` finds the type of a list in the module that an app has anyway. */
+import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -29,8 +30,10 @@ const blankOf = (model: Model, list: string): unknown =>
   plain(model.optionsOf(list)?.of)?.read(emptyNode)
 
 describe('a model', () => {
-  test('of the team board gives each list the type that the app opens it with', async () => {
-    const model = await load('web/examples/team-board/model.ts')
+  test('of the team board of 0.5.0 gives each list the type that the app opens it with', async () => {
+    const released = ['show', '1176e240:web/examples/team-board/model.ts']
+    const text = execFileSync('git', released, { encoding: 'utf8' })
+    const model = await loadFiles({ 'model.ts': text })
     expect(blankOf(model, 'board:7')).toMatchObject({ title: '', assignee: '' })
     expect(blankOf(model, 'records:7')).toBe(0)
     expect(blankOf(model, 'board:7:12:attachments')).toMatchObject({ name: '' })

@@ -8,7 +8,7 @@ import { serveUsers } from 'dynamesh/server'
 import { sessionHandler } from 'dynamesh/session/server'
 import { serveTeams } from 'dynamesh/teams/server'
 import express, { type Request } from 'express'
-import { fileBytesMax, rules } from '../model.ts'
+import { fileBytesMax, model } from '../model.ts'
 import { loginsWith } from './logins.ts'
 import type { Boards } from './rules.ts'
 
@@ -36,7 +36,7 @@ export function createApp({ peer, key, join, pageFolder, fileFolder }: AppOption
     login: sessions.login,
     fileBytesMax
   })
-  const teams: Boards = serveTeams(peer, rules, { renew: sessions.renew, files })
+  const teams: Boards = serveTeams(peer, model, { renew: sessions.renew, files })
   // It answers `dynamesh erase`.
   serveUsers(peer, { sessions, files, teams })
 

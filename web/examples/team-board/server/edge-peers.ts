@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { fileURLToPath } from 'node:url'
 import { cluster } from '../model.ts'
 
 export interface EdgePeer {
@@ -18,6 +19,8 @@ export interface EdgePeer {
 }
 
 const program = new URL('dist/cli/main.js', import.meta.resolve('dynamesh/package.json'))
+/** These servers take the pages' writes, so they check them. */
+const modelFile = fileURLToPath(new URL('../model.ts', import.meta.url))
 
 export async function startEdgePeers(folder: string, key: string): Promise<readonly EdgePeer[]> {
   const first = await startEdgePeer(join(folder, 'edge-1'), key, [])
@@ -38,6 +41,8 @@ async function startEdgePeer(
     cluster,
     '--data',
     data,
+    '--model',
+    modelFile,
     '--port',
     '0',
     '--ws-port',

@@ -6,23 +6,24 @@ import type { Peer } from 'dynamesh'
 import { defineAction, serveActions } from 'dynamesh/actions'
 import { agree } from 'dynamesh/agree'
 import { derive } from 'dynamesh/derive'
-import { userGroup } from 'dynamesh/teams'
+import { collectionsOf, userGroup } from 'dynamesh/teams'
 import type { TeamServer } from 'dynamesh/teams/server'
 import { z } from 'zod'
 import { accounts } from '../accounts.ts'
-import { allCards, allMyCards, commentsOf, lastNumberOf, numbersOf, type rules } from '../model.ts'
+import { lastNumberOf, model } from '../model.ts'
 
 const ofCard = z.object({ board: z.string().max(40), card: z.string().max(40) })
 
-export type Boards = TeamServer<typeof rules>
+export type Boards = TeamServer<typeof model>
 export type BoardActions = ReturnType<typeof actionsFor>
 
 export function serveRules(peer: Peer, teams: Boards): void {
   serveActions(peer, { ...actionsFor(peer, teams), ...teams.actions })
+  const { all } = collectionsOf(peer, model)
   derive(peer, {
-    from: allCards(peer),
+    from: all.board,
     fromGroups: teams.all,
-    into: allMyCards(peer),
+    into: all.mine,
     intoGroups: accounts.map(({ id }) => userGroup(id)),
     // A row is outside the board's grant, so only a member may get one.
     rows: ({ title, label, assignee, place: { column } }, { members }, { id: card, group = '' }) =>
@@ -34,18 +35,19 @@ export function serveRules(peer: Peer, teams: Boards): void {
 
 /** Both follow direct edits, whose refusal tells the user already. So they are never refused. */
 export function actionsFor(peer: Peer, teams: Boards) {
+  const { team } = collectionsOf(peer, model)
   return {
     numberCard: defineAction({
       input: ofCard,
       async decide({ board, card }, { user, claim, strict }) {
         if ((await teams.roleOf(board, user)) === undefined) return null
-        const { value: known } = await numbersOf(peer, board).get(card, strict)
+        const { value: known } = await team(board).records.get(card, strict)
         if (known !== undefined || !(await claim(`number/${board}/${card}`))) return null
         const number = await agree<number>(peer, lastNumberOf(board), (last = 0) => last + 1)
         return { board, card, number }
       },
       apply: (plan, { update }) =>
-        plan && update(numbersOf(peer, plan.board), plan.card, () => plan.number)
+        plan && update(team(plan.board).records, plan.card, () => plan.number)
     }),
 
     // `apply` may be repeated much later. So the plan names the comments, which spares newer ones.
@@ -53,11 +55,11 @@ export function actionsFor(peer: Peer, teams: Boards) {
       input: ofCard,
       async decide({ board, card }, { user, strict }) {
         if ((await teams.roleOf(board, user)) === undefined) return null
-        return { board, card, ids: await commentsOf(peer, board, card).keys(strict) }
+        return { board, card, ids: await team(board).comments.in(card).keys(strict) }
       },
       async apply(plan) {
         if (plan === null) return
-        for (const id of plan.ids) await commentsOf(peer, plan.board, plan.card).delete(id)
+        for (const id of plan.ids) await team(plan.board).comments.in(plan.card).delete(id)
       }
     })
   }

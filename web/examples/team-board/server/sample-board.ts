@@ -2,9 +2,9 @@
 import type { Peer } from 'dynamesh'
 import { agree } from 'dynamesh/agree'
 import { placesFor } from 'dynamesh/order'
-import { ownId } from 'dynamesh/teams'
+import { collectionsOf, ownId } from 'dynamesh/teams'
 import { accounts } from '../accounts.ts'
-import { allCards, columns, commentsOf, labels, lastNumberOf, newId, numbersOf } from '../model.ts'
+import { columns, labels, lastNumberOf, model, newId } from '../model.ts'
 import type { Patiently } from './patience.ts'
 import type { Boards } from './rules.ts'
 
@@ -51,12 +51,13 @@ export async function addSampleBoard(
       return { id: ids[index] as string, value: { title, label, assignee, place } }
     })
   })
+  const lists = collectionsOf(peer, model).team(board)
   // The workers share one iterator, so that a hundred writes are in flight.
   const waiting = cards.entries()
   const work = async (): Promise<void> => {
     for (const [index, { id, value }] of waiting) {
-      await patiently(() => allCards(peer).in(board).put(id, value))
-      await patiently(() => numbersOf(peer, board).put(id, index + 1))
+      await patiently(() => lists.board.put(id, value))
+      await patiently(() => lists.records.put(id, index + 1))
     }
   }
   await Promise.all(Array.from({ length: 100 }, work))
@@ -84,12 +85,13 @@ async function addComments(
   card: string,
   patiently: Patiently
 ): Promise<void> {
+  const comments = collectionsOf(peer, model).team(board).comments.in(card)
   for (let number = 1; number <= 12; number++) {
     const comment = {
       text: `Sample comment ${number}`,
       writtenAt: new Date(Date.now() - (13 - number) * 3_600_000).toISOString()
     }
     const id = ownId(accounts[number % 3]?.id ?? '')
-    await patiently(() => commentsOf(peer, board, card).put(id, comment))
+    await patiently(() => comments.put(id, comment))
   }
 }

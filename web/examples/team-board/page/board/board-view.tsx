@@ -5,9 +5,8 @@
  * @jsxImportSource react
  */
 import { useEntries } from 'dynamesh/react'
-import { lazy, Suspense, useDeferredValue, useMemo, useState } from 'react'
-import { allCards, type Board } from '../../model.ts'
-import { useBoardSession } from '../state/session.ts'
+import { lazy, Suspense, useDeferredValue, useState } from 'react'
+import type { Board } from '../../model.ts'
 import { wordsOf } from '../state/problem.ts'
 import { Columns } from './columns.tsx'
 import { Sharing } from './sharing.tsx'
@@ -18,9 +17,7 @@ const CardDialog = lazy(async () => ({
 }))
 
 export function BoardView({ board, openCard }: { board: Board; openCard: string | undefined }) {
-  const { id } = board
-  const { peer } = useBoardSession()
-  const cards = useMemo(() => allCards(peer).in(id), [peer, id])
+  const { id, board: cards } = board
   const { entries, isKnown, from, error } = useEntries(cards)
   // A board that was made here has nothing to wait for, also offline.
   const [isMadeHere] = useState(board.isNew)

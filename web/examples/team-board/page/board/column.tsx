@@ -6,7 +6,7 @@
  */
 import type { Entry } from 'dynamesh'
 import { useState } from 'react'
-import type { Card } from '../../model.ts'
+import { lengthsMax, type Card } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
 import { CardTile } from './card-tile.tsx'
 import type { Drag } from './use-drag.ts'
@@ -47,7 +47,7 @@ export function Column({ board, name, cards, drag, movedId, onAdd }: ColumnProps
       <h2>
         {name} <span className='count'>{cards.length}</span>
       </h2>
-      <Ask label='Add a card' lengthMax={200} onAnswer={onAdd} />
+      <Ask label='Add a card' lengthMax={lengthsMax.title} onAnswer={onAdd} />
       <ul>
         {shown.map(card => (
           <CardTile key={card.id} board={board} card={card} mark={markOf(card.id)} />

@@ -6,16 +6,16 @@
 import type { FileReference } from 'dynamesh/files'
 import { useFile } from 'dynamesh/files/react'
 import { useEntries } from 'dynamesh/react'
-import { allCards, attachmentsOf, newId } from '../../model.ts'
+import { newId, type Board } from '../../model.ts'
 import { useBoardSession } from '../state/session.ts'
 import { attempt } from '../state/problem.ts'
 
-export function Attachments({ board, card }: { board: string; card: string }) {
-  const { peer, files } = useBoardSession()
-  const attachments = attachmentsOf(peer, board, card)
+export function Attachments({ board, card }: { board: Board; card: string }) {
+  const { files } = useBoardSession()
+  const attachments = board.attachments.in(card)
   const { entries } = useEntries(attachments)
   const attach = async (chosen: File): Promise<void> => {
-    const file = await files.add(allCards(peer).in(board).list, chosen)
+    const file = await files.add(board.board.list, chosen)
     await attachments.put(newId(), { name: chosen.name, file })
   }
   return (

@@ -9,14 +9,7 @@ import { move } from 'dynamesh/order'
 import { useMembers } from 'dynamesh/teams/react'
 import { deleteDoc } from 'dynamesh/yjs'
 import { accountOf } from '../../accounts.ts'
-import {
-  attachmentsOf,
-  columns,
-  descriptionOf,
-  labels,
-  type Board,
-  type Card
-} from '../../model.ts'
+import { columns, labels, lengthsMax, type Board, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useBoardSession } from '../state/session.ts'
 import { attempt, isNotKnownYet } from '../state/problem.ts'
@@ -34,32 +27,31 @@ interface CardDialogProps {
   card: Entry<Card>
 }
 
-export function CardDialog({ board: team, cards, entries, card: { id, value } }: CardDialogProps) {
+export function CardDialog({ board, cards, entries, card: { id, value } }: CardDialogProps) {
   const { peer, actions } = useBoardSession()
-  const board = team.id
-  const members = useMembers(team).members.map(({ user }) => user)
+  const members = useMembers(board).members.map(({ user }) => user)
   const edit = (change: Partial<Card>) =>
     attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
     attempt(cards.delete(id))
-    attempt(actions.send('removeComments', { board, card: id }))
+    attempt(actions.send('removeComments', { board: board.id, card: id }))
     // Offline, the text and the attachments that the device has never read stay on the servers.
     for (const deletion of [
-      attachmentsOf(peer, board, id).clear(),
-      deleteDoc(peer, descriptionOf(peer, board, id))
+      board.attachments.in(id).clear(),
+      deleteDoc(peer, [board.descriptions.list, id])
     ])
       attempt(
         deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
       )
-    goTo(board)
+    goTo(board.id)
   }
   return (
-    <Dialog label='Card' onClose={() => goTo(board)}>
+    <Dialog label='Card' onClose={() => goTo(board.id)}>
       <textarea
         className='card-title'
         rows={1}
         aria-label='Title'
-        maxLength={200}
+        maxLength={lengthsMax.title}
         value={value.title}
         onChange={({ target }) => edit({ title: target.value })}
         onKeyDown={event => event.key === 'Enter' && event.preventDefault()}
@@ -88,7 +80,7 @@ export function CardDialog({ board: team, cards, entries, card: { id, value } }:
       </div>
       <Description board={board} card={id} />
       <Attachments board={board} card={id} />
-      <Comments board={team} card={id} />
+      <Comments board={board} card={id} />
       <details className='danger'>
         <summary>Delete this card…</summary>
         <button onClick={remove}>Delete it, with its description and comments</button>

@@ -8,7 +8,7 @@ import { useEntries } from 'dynamesh/react'
 import { authorOf, ownId } from 'dynamesh/teams'
 import { useState } from 'react'
 import { accountOf } from '../../accounts.ts'
-import { commentsOf, type Board } from '../../model.ts'
+import { lengthsMax, type Board } from '../../model.ts'
 import { Ask } from '../parts/ask.tsx'
 import { Avatar } from '../parts/avatar.tsx'
 import { useBoardSession } from '../state/session.ts'
@@ -17,8 +17,8 @@ import { attempt } from '../state/problem.ts'
 const pageSize = 5
 
 export function Comments({ board, card }: { board: Board; card: string }) {
-  const { peer, user } = useBoardSession()
-  const comments = commentsOf(peer, board.id, card)
+  const { user } = useBoardSession()
+  const comments = board.comments.in(card)
   const [limit, setLimit] = useState(pageSize)
   const { entries, next, isKnown, isWhole } = useEntries(comments, { reverse: true, limit })
   const add = (text: string) =>
@@ -31,7 +31,7 @@ export function Comments({ board, card }: { board: Board; card: string }) {
           <span className='soft'>are not all on this device yet</span>
         )}
       </h3>
-      <Ask label='Write a comment' lengthMax={2000} onAnswer={add} />
+      <Ask label='Write a comment' lengthMax={lengthsMax.comment} onAnswer={add} />
       <ul>
         {entries.map(({ id, value: { text, writtenAt } }) => (
           <li key={id}>
@@ -46,7 +46,7 @@ export function Comments({ board, card }: { board: Board; card: string }) {
               </time>
               <p>{text}</p>
             </div>
-            {board.can('edit', 'comments', id) && (
+            {board.comments.can('delete', { id, value: { text, writtenAt } }) && (
               <button className='quiet' onClick={() => attempt(comments.delete(id))}>
                 Delete
               </button>

@@ -10,13 +10,13 @@ import { useDoc } from 'dynamesh/yjs/react'
 import { useEffect, useRef } from 'react'
 import { yCollab, yUndoManagerKeymap } from 'y-codemirror.next'
 import { accountOf, type Account } from '../../accounts.ts'
-import { descriptionOf } from '../../model.ts'
+import type { Board } from '../../model.ts'
 import { useBoardSession } from '../state/session.ts'
 
-export function Description({ board, card }: { board: string; card: string }) {
+export function Description({ board, card }: { board: Board; card: string }) {
   const { peer, user } = useBoardSession()
   const { name, color } = accountOf(user) as Account
-  const { doc, awareness, isLoaded, error } = useDoc(peer, descriptionOf(peer, board, card), {
+  const { doc, awareness, isLoaded, error } = useDoc(peer, [board.descriptions.list, card], {
     user: { name, color, colorLight: `${color}33` }
   })
   const parent = useRef<HTMLDivElement>(null)

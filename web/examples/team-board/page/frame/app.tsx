@@ -6,7 +6,7 @@
 import { useStopped } from 'dynamesh/react'
 import { useTeams } from 'dynamesh/teams/react'
 import { lazy, Suspense } from 'react'
-import { rules } from '../../model.ts'
+import { model } from '../../model.ts'
 import { BoardView } from '../board/board-view.tsx'
 import { Problem } from '../parts/problem.tsx'
 import { wordsOf } from '../state/problem.ts'
@@ -32,7 +32,7 @@ export function App({ session }: { session: BoardSession }) {
 }
 
 function Workspace() {
-  const { teams: boards, isKnown, error, found, join } = useTeams(useBoardSession(), rules)
+  const { teams: boards, isKnown, error, found, join } = useTeams(useBoardSession(), model)
   const { board: open = boards[0]?.id, card } = useRoute()
   const board = boards.find(({ id }) => id === open)
   const absence =

@@ -4,9 +4,9 @@
  * @jsxImportSource react
  */
 import { useEntries } from 'dynamesh/react'
-import { userGroup } from 'dynamesh/teams'
+import { teamsOf } from 'dynamesh/teams'
 import { useState } from 'react'
-import { allMyCards, type Board } from '../../model.ts'
+import { model, type Board } from '../../model.ts'
 import { Label } from '../parts/label.tsx'
 import { useBoardSession } from '../state/session.ts'
 import { linkTo } from '../state/route.ts'
@@ -14,8 +14,8 @@ import { linkTo } from '../state/route.ts'
 const pageSize = 50
 
 export function MyCards({ boards }: { boards: readonly Board[] }) {
-  const { peer, user } = useBoardSession()
-  const { entries, isKnown } = useEntries(allMyCards(peer).in(userGroup(user)))
+  const { mine } = teamsOf(useBoardSession(), model).mine
+  const { entries, isKnown } = useEntries(mine)
   const cards = entries.toSorted((a, b) => (a.value.title < b.value.title ? -1 : 1))
   const [shown, setShown] = useState(pageSize)
   return (

@@ -20,6 +20,7 @@ export function wordsOf(error: unknown): string {
   if (isNotKnownYet(error)) return 'You are offline, and this is not on your device yet.'
   if (isStoreError(error) && error.code === 'ERR_UNSENT_WRITES')
     return 'Some of your work is not on the server. Logging out would lose it.'
+  if (isStoreError(error) && error.code === 'ERR_REJECTED') return String(error.details['reason'])
   return error instanceof Error ? error.message : String(error)
 }
 
