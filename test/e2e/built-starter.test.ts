@@ -66,7 +66,7 @@ beforeAll(async () => {
   edit('server/main.ts', 'express()', `express().use((_, response, next) => ${setPolicy})`)
   // An action runs until the process is told to stop, and then has a write left.
   const stopping = "await new Promise(resolve => process.once('SIGTERM', resolve))"
-  const write = 'await update(takersOf(peer, team), id, () => user)'
+  const write = 'await update(collections.team(team).takers, id, () => user)'
   edit(
     'server/rules.ts',
     write,
@@ -209,6 +209,7 @@ test('a comment has the name of its author, who alone can edit it', async () => 
   await ada.sees('Ben Black')
   expect(await ada.button('Edit').count()).toBe(0)
   await ben.unfold('Members')
+  await ben.sees(/^0\.[1-9] of 200\.0 MB are used/)
   expect(await ben.page.locator('.members').getByRole('button').allInnerTexts()).toEqual(['Leave'])
 })
 
@@ -229,6 +230,7 @@ test('offline, a user founds and fills a team, and learns later that he has lost
   expect(await page.locator('p', { hasText: 'Loading' }).count()).toBe(0)
 
   await page.context().setOffline(false)
+  await page.getByRole('alert').getByText('Buy coffee').waitFor()
   await ben.button('Dismiss').click()
   await ben.sees('on the server')
   expect(await teamsIn(ben)).toEqual(["Ben's team", 'Trip'])

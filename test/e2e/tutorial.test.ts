@@ -180,23 +180,44 @@ test('the counter adds up offline votes', long, async () => {
   expect([...ada.complaints, ...ben.complaints]).toEqual([])
 })
 
-test('a page draws only the buttons of its role, also after the rules have changed', async () => {
-  const buttonsOfTask = (): Promise<string[]> =>
-    ben.task('Buy green tea').getByRole('button').allInnerTexts()
+test("a title that is too long is refused with the schema's reason, and stays in its field", async () => {
+  await ada.add('a'.repeat(501))
+  await ada.sees('Use at most 500 characters.')
+  expect(await ada.page.getByLabel('New task').inputValue()).toHaveLength(501)
+  // The page shows a failed call by its unhandled rejection.
+  expect(ada.complaints.splice(0)).toEqual([expect.stringContaining('Use at most 500')])
+  await ada.button('Dismiss').click()
+})
+
+test('a helper has only the controls of his fields, also after the rules have changed', async () => {
+  const task = ben.task('Buy green tea')
+  const buttonsOfTask = (): Promise<string[]> => task.getByRole('button').allInnerTexts()
+  await ada.setRole('ben', 'helper')
+  await ben.page.getByLabel('New task').waitFor({ state: 'detached' })
+  expect(await buttonsOfTask()).toEqual([])
+  expect(await task.getByLabel('Title').isEditable()).toBe(false)
+
+  await changeModel(blocksOf(5, false))
+  await ben.press('Buy green tea', 'Votes: 2')
+  await ben.sees('Too late to vote.')
+  await ben.button('Dismiss').click()
+  expect(await buttonsOfTask()).toEqual(['Votes: 2'])
+  await task.getByLabel('Done').click()
+  await ben.press('Buy green tea', 'Votes: 2')
+  await ada.sees('Votes: 3')
+  await ben.sees('on the server')
+  await ben.tick('Buy green tea')
+  await ada.seesDone('Buy green tea')
+  await ada.setRole('ben', 'member')
+  await ben.page.getByLabel('New task').waitFor()
+})
+
+test('only its author can edit a comment', async () => {
   await ben.comment('Buy green tea', 'Sencha, please')
+  await ben.button('Edit').waitFor()
   await ada.unfold('Comments', 'Buy green tea')
   await ada.sees('ben Sencha, please')
   expect(await ada.button('Edit').count()).toBe(0)
-  await ada.setRole('ben', 'viewer')
-  await ben.page.getByLabel('New task').waitFor({ state: 'detached' })
-  expect(await buttonsOfTask()).toEqual(['Edit', 'Remove', 'Send'])
-
-  await changeModel(blocksOf(5, false))
-  await ben.unfold('Comments', 'Buy green tea')
-  await ben.sees('ben Sencha, please')
-  expect(await buttonsOfTask()).toEqual([])
-  await ada.setRole('ben', 'member')
-  await ben.page.getByLabel('New task').waitFor()
 })
 
 test('the new rule refuses a task that is done', async () => {
@@ -206,7 +227,7 @@ test('the new rule refuses a task that is done', async () => {
   await ben.seesDone('Bake a cake')
   await ben.press('Bake a cake', 'Take')
   await ben.sees('That task is done.')
-  expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('3 passed')
+  expect(await new Shell(app, commandsOf(6)).succeeds()).toContain('4 passed')
 })
 
 test('the routes refuse who is not logged in, and the data folder is not served', async () => {

@@ -1,30 +1,12 @@
-/** The app's data, and who may change it, for both the page and the server. */
-import { flag, record, register, text, type Peer } from 'dynamesh'
+/** The app's data, and who may change it. The page and the server both check each write by it. */
+import { flag, record, register, text, type ValueOf } from 'dynamesh'
 import type { FileReference } from 'dynamesh/files'
 import type { RenderedEntries, RenderedEntry } from 'dynamesh/rendered'
-import { defineTeams, userGroup, type Team, type TeamInfo } from 'dynamesh/teams'
+import { defineModel, type RoleOf, type TeamInfo } from 'dynamesh/teams'
+import * as z from 'zod/mini'
 
-/** The servers enforce these. With `'own'`, a user reads all entries, and changes only her own. */
-export const rules = defineTeams({
-  roles: {
-    admin: { tasks: 'write', takers: 'read', comments: 'own', names: 'own', members: 'manage' },
-    member: { tasks: 'write', takers: 'read', comments: 'own', names: 'own' },
-    viewer: { tasks: 'read', takers: 'read', comments: 'own', names: 'own' }
-  },
-  private: { account: 'read' }
-})
-
-export type AppTeam = Team<typeof rules>
-export type Role = AppTeam['role']
-
-/** The action `take` enforces this, and the page draws its button by it. */
-export const mayTake = (role: Role | undefined) => role === 'admin' || role === 'member'
-
-export interface Task {
-  title: string
-  done: boolean
-  photo: FileReference | null
-}
+export const nameLengthMax = 40
+const upTo = (max: number) => z.string().check(z.maxLength(max, `Use at most ${max} characters.`))
 
 /** Each field merges by itself, so one user can rename a task while another ticks it off. */
 const task = record({
@@ -32,30 +14,46 @@ const task = record({
   done: flag(),
   photo: register<FileReference | null>(null)
 })
+const comment = record({ task: text(), text: text() })
+const photo = z.nullable(z.object({ path: z.string() }))
 
-export const tasksOf = (peer: Peer, team: string) => peer.collection('tasks', { of: task }).in(team)
+/** With `'own'`, a user reads all entries, and changes only her own. */
+const anyMember = { takers: 'read', comments: 'own', names: 'own' } as const
 
-/** Who has taken each task, by the task's id. Only the action `take` writes it. */
-export const takersOf = (peer: Peer, team: string) =>
-  peer.collection('takers', { of: text() }).in(team)
+export const model = defineModel({
+  collections: {
+    tasks: { of: task, schema: z.object({ title: upTo(500), photo }) },
+    // Who has taken each task, by the task's id. Only the action `take` writes it.
+    takers: { of: text() },
+    // A comment needs no field for its author, because its id proves that.
+    comments: { of: comment, schema: z.object({ text: upTo(5000) }) },
+    // Each member tells the team her name, so no stranger learns it.
+    names: { of: text(), schema: upTo(nameLengthMax) },
+    // The login writes the entry `name`, so a page has it offline too.
+    account: { of: text() }
+  },
+  roles: {
+    admin: { ...anyMember, tasks: 'write', members: 'manage' },
+    member: { ...anyMember, tasks: 'write' },
+    helper: { ...anyMember, tasks: { edit: ['done'] } },
+    viewer: { ...anyMember, tasks: 'read' }
+  },
+  private: { account: 'read' },
+  // Anybody may sign up, so one account gets a bounded share of the disk. Photos count too.
+  space: { teamBytesMax: 200_000_000, userBytesMax: 1_000_000, foundedMax: 5 }
+})
 
-/** A comment needs no field for its author, because its id proves that. */
-export const commentsOf = (peer: Peer, team: string) =>
-  peer.collection('comments', { of: record({ task: text(), text: text() }) }).in(team)
+export type Task = ValueOf<typeof task>
+export type Role = RoleOf<typeof model>
 
-/** Each member tells the team her name, so no stranger learns it. */
-export const namesOf = (peer: Peer, team: string) =>
-  peer.collection('names', { of: text() }).in(team)
-
-/** The login writes the entry `name`, so a page has it offline too. */
-export const accountOf = (peer: Peer, user: string) =>
-  peer.collection('account', { of: text() }).in(userGroup(user))
+/** The action `take` enforces this, and the page draws its button by it. */
+export const mayTake = (role: Role | undefined) => role === 'admin' || role === 'member'
 
 /** What the app server puts into the HTML of a first visit. */
 export interface FirstRows {
   user: string
   name: RenderedEntry<string>
-  teams: readonly TeamInfo<typeof rules>[]
+  teams: readonly TeamInfo<typeof model>[]
   /** The team that is shown, which has the following lists. */
   team: string
   tasks: RenderedEntries<Task>

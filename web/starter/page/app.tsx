@@ -3,7 +3,7 @@ import { isStoreError } from 'dynamesh'
 import { useEntry, useSyncState } from 'dynamesh/react'
 import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
-import { accountOf, rules, shownTeam, type FirstRows } from '../model.ts'
+import { model, shownTeam, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 import { ask } from './controls.tsx'
 import { Invitation } from './invitation.tsx'
@@ -13,15 +13,13 @@ import { Tasks } from './tasks.tsx'
 import { ShownTeam } from './team.tsx'
 
 interface Props {
-  user: string
   session: AppSession | undefined
   rows: FirstRows | undefined
 }
 
-export function App({ user, session, rows }: Props) {
-  const account = session && accountOf(session.peer, user)
-  const ownName = useEntry(account, 'name', { initial: rows?.name }).value
-  const { teams, isKnown, isFull, error, found, join } = useTeams(session, rules, { initial: rows })
+export function App({ session, rows }: Props) {
+  const { teams, mine, found, join, ...state } = useTeams(session, model, { initial: rows })
+  const ownName = useEntry(mine?.account, 'name', { initial: rows?.name }).value
   const [chosen, setChosen] = useState(
     rows?.team ?? new URL(location.href).searchParams.get('team')
   )
@@ -74,7 +72,7 @@ export function App({ user, session, rows }: Props) {
             ))}
           </select>
         )}
-        <button disabled={!session || isFull} onClick={foundTeam}>
+        <button disabled={!session || state.isFull} onClick={foundTeam}>
           New team
         </button>
       </nav>
@@ -85,9 +83,9 @@ export function App({ user, session, rows }: Props) {
         </ShownTeam>
       ) : (
         <p className='card empty'>
-          {isKnown
+          {state.isKnown
             ? 'You are in no team. Make one, or ask for an invitation.'
-            : (error?.message ?? 'Loading')}
+            : (state.error?.message ?? 'Loading')}
         </p>
       )}
     </fieldset>

@@ -3,15 +3,22 @@ import type { SubmitEvent } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 
-type FormProps = { label: string; button: string; onText: (text: string) => void }
+type FormProps = { label: string; button: string; onText: (text: string) => unknown }
 
-/** A field with a button. It is empty again after each use. */
+/** A field with a button. It is empty again after each use, and gets a refused text back. */
 export function TextForm({ label, button, onText }: FormProps) {
   // For a form's `action`, the server would add an inline script, which a strict policy blocks.
-  function submit(event: SubmitEvent<HTMLFormElement>) {
+  async function submit(event: SubmitEvent<HTMLFormElement>) {
     event.preventDefault()
-    onText(new FormData(event.currentTarget).get('text') as string)
-    event.currentTarget.reset()
+    const field = event.currentTarget.elements[0] as HTMLInputElement
+    const text = field.value
+    field.value = ''
+    try {
+      await onText(text)
+    } catch (error) {
+      field.value ||= text
+      throw error
+    }
   }
   return (
     <form onSubmit={submit}>

@@ -1,14 +1,17 @@
 /** Who is in the team. Each change waits for the server, also through a reload. */
-import { useMembers } from 'dynamesh/teams/react'
+import { useMembers, useSpace } from 'dynamesh/teams/react'
 import { useState } from 'react'
-import { rules, type Role } from '../model.ts'
+import { model, type Role } from '../model.ts'
 import { ask } from './controls.tsx'
 import { linkOf } from './invitation.tsx'
 import { useShownTeam } from './team.tsx'
 
+const inMb = (bytes = Infinity) => (bytes / 1e6).toFixed(1)
+
 export function Members() {
   const { session, team, nameOf } = useShownTeam()
   const { members, invitations, isKnown } = useMembers(team)
+  const space = useSpace(team)
   // No server has the code of an invitation, so only this page can show its link, and only now.
   const [made, setMade] = useState<{ id: string; code: string }>()
   const isAdmin = team.can('manage')
@@ -37,7 +40,7 @@ export function Members() {
               value={role}
               onChange={event => team.setRole(user, event.target.value as Role)}
             >
-              {Object.keys(rules.roles).map(each => (
+              {Object.keys(model.roles).map(each => (
                 <option key={each}>{each}</option>
               ))}
             </select>
@@ -64,6 +67,11 @@ export function Members() {
               )}
             </p>
           ))}
+        {space.isKnown && (
+          <p>
+            {inMb(space.bytes)} of {inMb(space.bytesMax)} MB are used.
+          </p>
+        )}
         {isAdmin && isKnown && (
           <p>
             <button onClick={() => team.invite('member').then(setMade)}>Invite</button>

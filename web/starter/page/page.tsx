@@ -30,7 +30,7 @@ export function Page({ rows }: { rows?: FirstRows }) {
       ) : (
         error && <p role='alert'>{error.message}</p>
       )}
-      {user && <App key={user} user={user} session={session} rows={rows} />}
+      {user && <App key={user} session={session} rows={rows} />}
     </>
   )
 }

@@ -1,10 +1,17 @@
 /** Everything that was not saved. What was done offline may be refused much later. */
+import { isStoreError, readableValues } from 'dynamesh'
 import { useActions } from 'dynamesh/react'
 import type { SessionProblem } from 'dynamesh/session'
 import { useProblems } from 'dynamesh/session/react'
 import { useEffect, useState } from 'react'
 import type { AppSession } from '../server/rules.ts'
 import { ask } from './controls.tsx'
+
+/** The model gives a reason for the user. A message is written for developers. */
+export function reasonOf(error: unknown) {
+  if (isStoreError(error) && error.code === 'ERR_REJECTED') return String(error.details['reason'])
+  return error instanceof Error ? error.message : String(error)
+}
 
 export function Problems({ session }: { session: AppSession | undefined }) {
   const problems = useProblems(session)
@@ -13,8 +20,7 @@ export function Problems({ session }: { session: AppSession | undefined }) {
   // Any call that fails ends here, so the components need no `catch`.
   const [failure, setFailure] = useState<string>()
   useEffect(() => {
-    const show = ({ reason }: PromiseRejectionEvent) =>
-      setFailure(reason instanceof Error ? reason.message : String(reason))
+    const show = ({ reason }: PromiseRejectionEvent) => setFailure(reasonOf(reason))
     addEventListener('unhandledrejection', show)
     return () => removeEventListener('unhandledrejection', show)
   }, [])
@@ -40,6 +46,10 @@ function Problem({ problem }: { problem: SessionProblem }) {
   const isStuck = code === 'stuck'
   const isPartlyDone = isStuck || code === 'abandoned'
 
+  // This device has the only copy of what the user wrote.
+  const [written] = problem.kind === 'write' ? readableValues(problem.write.values) : []
+  const { title, text = title } = Object(written?.value) as Record<string, unknown>
+
   async function dismiss() {
     const warning = 'This device has the only copy of the photo. Delete it?'
     const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
@@ -47,7 +57,9 @@ function Problem({ problem }: { problem: SessionProblem }) {
   }
   return (
     <p role='alert'>
-      {problem.reason}
+      <span>
+        {problem.reason} {typeof text === 'string' && <q>{text}</q>}
+      </span>
       {!isPartlyDone && <button onClick={() => problem.retry()}>Try again</button>}
       {!isStuck && <button onClick={dismiss}>Dismiss</button>}
     </p>

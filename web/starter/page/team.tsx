@@ -1,14 +1,14 @@
 /** Gives all components inside it the team that is shown, and the names of its members. */
 import { useEntries } from 'dynamesh/react'
-import { authorOf, ownId } from 'dynamesh/teams'
+import { authorOf, ownId, type EarlyTeamOf } from 'dynamesh/teams'
 import { createContext, use, useEffect, useEffectEvent, type PropsWithChildren } from 'react'
-import { namesOf, type AppTeam, type FirstRows } from '../model.ts'
+import { nameLengthMax, type FirstRows, type model } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
 
 interface Props {
-  team: AppTeam
+  team: EarlyTeamOf<typeof model>
   ownName: string | undefined
-  /** Until it has opened, the app shows the `rows` from its HTML. */
+  /** Until it has opened, the team has no collections, and the app shows the `rows` of its HTML. */
   session: AppSession | undefined
   rows: FirstRows | undefined
 }
@@ -19,14 +19,15 @@ export const useShownTeam = () => use(Context) as Shown
 
 export function ShownTeam({ children, ...props }: PropsWithChildren<Props>) {
   const { team, ownName, session, rows } = props
-  const list = session && namesOf(session.peer, team.id)
-  const { entries, isKnown } = useEntries(list, { initial: rows?.names })
+  const { entries, isKnown } = useEntries(team.names, { initial: rows?.names })
   const names = new Map(entries.map(({ id, value }) => [authorOf(id), value]))
-  const nameOf = (user: string | undefined) => names.get(user) || 'somebody'
+  // An entry from before the schema is shown too, so a name may be longer than it allows.
+  const nameOf = (user: string | undefined) =>
+    names.get(user)?.slice(0, nameLengthMax) || 'somebody'
 
   // A user is only an id to the store, so she tells the team her name, unless it has that already.
   const tell = useEffectEvent((user: string, name: string) => {
-    if (names.get(user) !== name) void list?.put(ownId(user, 'name'), name)
+    if (names.get(user) !== name) void team.names?.put(ownId(user, 'name'), name)
   })
   const isReady = isKnown || team.isNew
   useEffect(() => {

@@ -1,7 +1,7 @@
 /** The back end: the store, sessions, teams, files and actions below `/mesh`, and your own routes. */
 import { startServer } from 'dynamesh/server'
 import { Router } from 'express'
-import { rules } from '../model.ts'
+import { model } from '../model.ts'
 import { openLogin } from './login.ts'
 import { defineActions, type Mesh } from './rules.ts'
 import { data, isDevelopment } from './settings.ts'
@@ -14,7 +14,7 @@ export async function startApp() {
       const user = await (await login).userOf(request)
       return user && { user }
     },
-    teams: rules,
+    model,
     onErase: async user => (await login).erase(user),
     actions: defineActions,
     files: { fileBytesMax: 20_000_000 },

@@ -3,8 +3,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { nodejsListener, type HttpLogin } from 'dynamesh/http'
 import { renderedEntries, renderedEntry } from 'dynamesh/rendered'
+import { collectionsOf } from 'dynamesh/teams'
 import express, { Router, type Handler } from 'express'
-import { accountOf, namesOf, shownTeam, takersOf, tasksOf } from '../model.ts'
+import { model, shownTeam } from '../model.ts'
 import type * as Built from '../page/render.tsx'
 import type { Mesh } from './rules.ts'
 
@@ -15,17 +16,19 @@ export async function builtPage(mesh: Mesh) {
   if (!existsSync('dist')) throw new Error('The page is not built. Run "npm run build" first.')
   const empty = readFileSync('dist/index.html', 'utf8')
   const { render } = (await import(pathToFileURL('dist-server/render.js').href)) as typeof Built
+  const collections = collectionsOf(mesh.peer, model)
 
   async function withRows(login: HttpLogin, url: URL) {
     const { user } = login
     const teams = await mesh.teams.teamsOf(user)
     const team = shownTeam(teams, url.searchParams.get('team'))?.id
     if (team === undefined) return empty
+    const ofTeam = collections.team(team)
     const [name, tasks, takers, names] = await Promise.all([
-      renderedEntry(accountOf(mesh.peer, user), 'name', login),
-      renderedEntries(tasksOf(mesh.peer, team), login),
-      renderedEntries(takersOf(mesh.peer, team), login),
-      renderedEntries(namesOf(mesh.peer, team), login)
+      renderedEntry(collections.user(user).account, 'name', login),
+      renderedEntries(ofTeam.tasks, login),
+      renderedEntries(ofTeam.takers, login),
+      renderedEntries(ofTeam.names, login)
     ])
     const app = render({ user, name, teams, team, tasks, takers, names })
     return empty.replace(/(?<=<main id="app">).*(?=<\/main>)/s, () => app)

@@ -7,8 +7,9 @@ import { createAuthMiddleware } from 'better-auth/api'
 import { getMigrations } from 'better-auth/db/migration'
 import { toNodeHandler } from 'better-auth/node'
 import { isStoreError } from 'dynamesh'
+import { collectionsOf } from 'dynamesh/teams'
 import { Router, text } from 'express'
-import { accountOf } from '../model.ts'
+import { model, nameLengthMax } from '../model.ts'
 import { loginPages } from './login-pages.ts'
 import type { Mesh } from './rules.ts'
 import { sampleLogin } from './sample-login.ts'
@@ -35,7 +36,8 @@ export async function openLogin(mesh: Mesh) {
     hooks: {
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
-        if (user) await welcome(mesh, user.id, user.name.slice(0, 40)).catch(console.error)
+        if (user)
+          await welcome(mesh, user.id, user.name.slice(0, nameLengthMax)).catch(console.error)
       })
     }
   }
@@ -66,7 +68,7 @@ export async function openLogin(mesh: Mesh) {
 
 /** Gives a user her name and a first team. That has her id, so two devices cannot make two. */
 async function welcome({ peer, teams }: Mesh, user: string, name: string) {
-  await accountOf(peer, user).put('name', name)
+  await collectionsOf(peer, model).user(user).account.put('name', name)
   if ((await teams.teamsOf(user)).length > 0) return
   await teams.found(user, `${name}'s team`, { id: user }).catch((error: unknown) => {
     const isDeleted = isStoreError(error) && error.code === 'ERR_NOT_FOUND'

@@ -1,12 +1,14 @@
-/** The actions: changes that the server decides, because a role alone cannot say who may. */
+/** The actions: changes that the server decides, because a rule on one entry is not enough. */
 import type { Peer } from 'dynamesh'
 import { defineAction, refuse } from 'dynamesh/actions'
 import type { AppServer, TeamServer } from 'dynamesh/server'
 import type { Session } from 'dynamesh/session'
+import { collectionsOf } from 'dynamesh/teams'
 import { z } from 'zod'
-import { mayTake, takersOf, type rules } from '../model.ts'
+import { mayTake, model } from '../model.ts'
 
-export function defineActions(peer: Peer, teams: TeamServer<typeof rules>) {
+export function defineActions(peer: Peer, teams: TeamServer<typeof model>) {
+  const collections = collectionsOf(peer, model)
   return {
     take: defineAction({
       input: z.object({ team: z.string().max(100), id: z.string().max(100) }),
@@ -17,7 +19,7 @@ export function defineActions(peer: Peer, teams: TeamServer<typeof rules>) {
         return { team, id }
       },
       async apply({ team, id }, { user, update }) {
-        await update(takersOf(peer, team), id, () => user)
+        await update(collections.team(team).takers, id, () => user)
       }
     })
   }
@@ -25,4 +27,4 @@ export function defineActions(peer: Peer, teams: TeamServer<typeof rules>) {
 
 export type AppActions = ReturnType<typeof defineActions>
 export type AppSession = Session<AppActions>
-export type Mesh = AppServer<void, typeof rules>
+export type Mesh = AppServer<void, typeof model>
