@@ -9,8 +9,8 @@ import {
   record,
   set,
   text
-} from '../../../src/entry/nodejs.ts'
-import { isStoreError, type ValueOf } from '../../../src/entry/nodejs.ts'
+} from '../../../src/entry/public.ts'
+import { isStoreError, type ValueOf } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 
 export const fields = {
