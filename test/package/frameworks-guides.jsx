@@ -1,20 +1,24 @@
 /** What `frameworks-guides.test.ts` runs beside the files of the guides. */
 import { fireEvent, render, screen } from '@testing-library/react'
 import { flag, record, text } from 'dynamesh'
+import { collectionsOf, defineModel } from 'dynamesh/teams'
 import { testApp } from 'dynamesh/testing'
 import { mount, unmount } from 'svelte'
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { createApp } from 'vue'
-import { rules, tasksOf } from './model.js'
+import { model as ofReadme } from './model.js'
 import { Tasks } from './tasks.jsx'
 import { Title } from './title.jsx'
 
-const backEnd = await testApp({ teams: { ...rules, private: { chores: 'write' } } })
+const chores = { of: record({ title: text(), done: flag() }) }
+const collections = { ...ofReadme.collections, chores }
+const model = defineModel({ collections, roles: ofReadme.roles, private: { chores: 'write' } })
+const backEnd = await testApp({ model })
 await backEnd.teams.found('ada', 'Our flat', { id: 'flat' })
 const session = (globalThis.session = await backEnd.logIn('ada'))
-const ofTeam = tasksOf(backEnd.peer, 'flat')
-const chore = record({ title: text(), done: flag() })
-const ofAda = backEnd.peer.collection('chores', { of: chore }).in('ada')
+const [team] = session.teams.live().snapshot().teams
+const ofTeam = collectionsOf(backEnd.peer, model).team('flat').tasks
+const ofAda = collectionsOf(backEnd.peer, model).user('ada').chores
 const valuesOf = async list => (await list.entries()).entries.map(({ value }) => value)
 
 beforeEach(() => Promise.all([ofTeam.clear(), ofAda.clear()]))
@@ -40,7 +44,7 @@ async function expectWorkingList(atServer, title) {
 }
 
 test('the list works in React', async () => {
-  render(<Tasks session={session} team={{ id: 'flat' }} />)
+  render(<Tasks team={team} />)
   await expectWorkingList(ofTeam, 'Tea')
 })
 
@@ -59,7 +63,7 @@ test('the list works in Vue', async () => {
 
 test('an entry drives a text field', async () => {
   await ofTeam.put('typed', { title: 'Te', done: false })
-  render(<Title tasks={tasksOf(session.peer, 'flat')} id='typed' onError={console.error} />)
+  render(<Title tasks={team.tasks} id='typed' onError={console.error} />)
   const field = await screen.findByDisplayValue('Te')
   fireEvent.change(field, { target: { value: 'Tea' } })
   expect(field.value).toBe('Tea')

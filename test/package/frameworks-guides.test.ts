@@ -18,17 +18,12 @@ const config = `
     test: { environment: 'jsdom', setupFiles: ['./test-setup.js'] }
   }`
 
-/** The first lines of the first example in the guide on teams. */
-function teamsModel(): string {
-  const { text = '' } = readmeBlocks().find(({ file }) => file === 'expense-book.mjs') ?? {}
-  return `${text.slice(0, text.indexOf('// In your app'))}export { expensesOf, rules }`
-}
-
 test('each component shows what another user writes, and passes its own edits on', () => {
   const blocks = readmeBlocks()
     .filter(
       ({ page, file }) =>
-        guides.includes(page) || ['test-setup.js', 'model.js', 'teams-page.jsx'].includes(file)
+        guides.includes(page) ||
+        ['test-setup.js', 'model.js', 'expense-model.js', 'teams-page.jsx'].includes(file)
     )
     .map(({ file, text }) => ({
       file,
@@ -39,7 +34,6 @@ test('each component shows what another user writes, and passes its own edits on
     ...blocks,
     { file: 'vitest.config.js', text: config },
     { file: 'frameworks.test.jsx', text: readText('test/package/frameworks-guides.jsx') },
-    { file: 'expense-model.js', text: teamsModel() },
     { file: 'teams.test.jsx', text: readText('test/package/teams-guide.jsx') }
   ])
 })

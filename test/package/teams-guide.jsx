@@ -1,13 +1,17 @@
 /** What `frameworks-guides.test.ts` runs beside the component of the guide on teams. */
+/* oxlint-disable typescript/no-unsafe-call, typescript/no-unsafe-member-access, typescript/no-unsafe-return -- The model is a file of the guide, so it has no type here. */
 import { fireEvent, render, screen, within } from '@testing-library/react'
-import { useTeams } from 'dynamesh/teams/react'
+import { useEntries } from 'dynamesh/react'
+import { renderedEntries } from 'dynamesh/rendered'
+import { collectionsOf } from 'dynamesh/teams'
+import { useTeamEdits, useTeams } from 'dynamesh/teams/react'
 import { testApp } from 'dynamesh/testing'
 import { renderToString } from 'react-dom/server'
 import { afterAll, expect, test } from 'vitest'
-import { rules } from './expense-model.js'
+import { model } from './expense-model.js'
 import { Teams } from './teams-page.jsx'
 
-const app = await testApp({ teams: rules })
+const app = await testApp({ model })
 afterAll(app.stop)
 
 test('two users share a team, and each sees only the buttons that work', async () => {
@@ -32,8 +36,30 @@ test('two users share a team, and each sees only the buttons that work', async (
 test('a server renders the teams that it is given', () => {
   const initial = { user: 'ben', teams: [{ id: 'flat', name: 'Flat', role: 'member' }] }
   function First() {
-    const [{ name, can }] = useTeams(undefined, rules, { initial }).teams
-    return `${name} ${can('edit', 'expenses', '1~ben')} ${can('edit', 'expenses', '1~ada')}`
+    const [team] = useTeams(undefined, model, { initial }).teams
+    const { expenses } = useTeamEdits(team)
+    return `${team.name} ${team.can('edit', 'expenses', '1~ben')} ${expenses.can('edit', { id: '1~ada' })}`
   }
   expect(renderToString(<First />)).toBe('Flat true false')
+})
+
+test('an edit of a rendered team shows at once, and is written when the session has opened', async () => {
+  await app.teams.found('cara', 'Club', { id: 'club' })
+  const atServer = collectionsOf(app.peer, model).team('club').expenses
+  await atServer.put('1', { title: 'Chalk', cents: 1 })
+  const login = { user: 'cara', grants: await app.teams.grantsOf('cara') }
+  const teams = await app.teams.teamsOf('cara')
+  const rows = { user: 'cara', teams, expenses: await renderedEntries(atServer, login) }
+  function Club({ session }) {
+    const [team] = useTeams(session, model, { initial: rows }).teams
+    const { expenses } = useTeamEdits(team, rows)
+    const [{ id, value }] = useEntries(team.expenses, { initial: rows.expenses }).entries
+    const raise = () => expenses.update(id, old => ({ ...old, cents: old.cents + 1 }))
+    return <button onClick={raise}>Cents: {value.cents}</button>
+  }
+  const { rerender } = render(<Club />)
+  fireEvent.click(screen.getByText('Cents: 1'))
+  await screen.findByText('Cents: 2')
+  rerender(<Club session={await app.logIn('cara')} />)
+  await expect.poll(async () => (await atServer.get('1')).value.cents).toBe(2)
 })

@@ -14,7 +14,9 @@ const ownFiles = {
     event.locals.user = id && { id }
     return resolve(event)
   }`,
-  'src/lib/model.js': `export const rules = { roles: { admin: { members: 'manage' } }, public: { chores: 'write' } }`,
+  'src/lib/model.js': `import { counter } from 'dynamesh'
+    import { defineModel } from 'dynamesh/teams'
+    export const model = defineModel({ collections: { chores: { of: counter() } }, public: { chores: 'write' } })`,
   'src/routes/count/+server.js': `import { counter } from 'dynamesh'
     import { mesh } from '../../lib/server/mesh.js'
     export const GET = async () =>

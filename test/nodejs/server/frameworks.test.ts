@@ -19,10 +19,14 @@ export function authenticate(request, _response, next) {
 }
 export const userOf = () => 'ada'`
 
-const model = `export const rules = {
+const model = `
+import { counter, text } from '${new URL('../../../src/entry/nodejs.ts', import.meta.url).href}'
+import { defineModel } from '${new URL('../../../src/entry/teams.ts', import.meta.url).href}'
+export const model = defineModel({
+  collections: { counts: { of: counter() }, photos: { of: text() } },
   roles: { admin: { members: 'manage' } },
   public: { counts: 'write', photos: 'write' }
-}`
+})`
 
 const quietPeer = `{ ...${JSON.stringify(smallRing)}, logger: { debug() {}, info() {}, warn() {} } }`
 

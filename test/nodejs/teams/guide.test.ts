@@ -10,7 +10,7 @@ import {
   authorityOf,
   createKey,
   issueTicket,
-  type AppServer,
+  startServer,
   type Peer
 } from '../../../src/entry/server.ts'
 import type { SessionHandler } from '../../../src/entry/session-server.ts'
@@ -37,21 +37,24 @@ async function printed<Exports>(name: string): Promise<Exports> {
     new URL('../../../src/entry/', import.meta.url)
   ]
   const entryOf = (_: string, path: string) => `${entries.href}${path.replace('/', '-')}.ts`
-  const data = `${JSON.stringify(join(folder, 'data'))}, startAnew: true`
   for (const { page, file, text } of readmeBlocks())
     if (['docs/guides/teams.md', 'docs/guides/own-back-end.md'].includes(page))
       await writeFile(
         join(folder, file),
-        text.replaceAll(/dynamesh\/([\w/]+)/g, entryOf).replace("'data'", data)
+        text
+          .replaceAll(/dynamesh\/([\w/]+)/g, entryOf)
+          .replace("'dynamesh'", `'${entries.href}nodejs.ts'`)
       )
-  await writeFile(join(folder, 'login.js'), "export const userOf = async () => 'ada'")
   await writeFile(join(folder, 'package.json'), '{ "type": "module" }')
   await symlink(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
   return (await import(join(folder, name))) as Exports
 }
 
 test('startServer gives a user the grants of the rules', async () => {
-  const { mesh } = await printed<{ mesh: AppServer<void, TeamRules> }>('teams-server.js')
+  const { model } = await printed<{ model: TeamRules }>('expense-model.js')
+  const data = join(await temporaryFolder(), 'data')
+  const login = () => ({ user: 'ada' })
+  const mesh = await startServer({ cluster: 'expenses', data, startAnew: true, login, model })
   onTestFinished(mesh.stop)
   await mesh.teams.found('boss', 'Flat', { id: 'flat' })
   await mesh.teams.add('flat', 'ada', 'member')
