@@ -4,15 +4,19 @@ import { createElement } from 'react'
 import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test } from 'vitest'
 import { enforceRules } from '../../../src/bindings/model/enforce.ts'
+import { takePlace } from '../../../src/bindings/space/founding.ts'
 import { grantsFor } from '../../../src/bindings/teams/grants.ts'
 import { listOf, newTeamId } from '../../../src/bindings/teams/ids.ts'
 import { checkedRules } from '../../../src/bindings/teams/rules.ts'
+import { aboutId, teamListOf } from '../../../src/bindings/teams/stored.ts'
+import type { InnerTeamServer } from '../../../src/bindings/teams/team-server.ts'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
 import { httpHandler } from '../../../src/entry/http.ts'
 import { authorityOf, createKey, issueTicket, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { startServer, type ServerOptions } from '../../../src/entry/server.ts'
 import { useSpace } from '../../../src/entry/teams-react.ts'
 import { defineModel, defineTeams, teamsOf, type SpaceBounds } from '../../../src/entry/teams.ts'
+import { testApp } from '../../../src/entry/testing.ts'
 import { namesUnder } from '../../../src/store/operations/stored-names.ts'
 import { addressOf, errorOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { eventually, until } from '../../setup/until.ts'
@@ -67,8 +71,8 @@ async function appOf(space?: SpaceBounds, more: Partial<ServerOptions<unknown, M
     ...more,
     peer: { ...smallRing, ...more.peer }
   }
-  const start = async () => {
-    const mesh = await startServer<unknown, Model>(options)
+  const start = async (changed = {}) => {
+    const mesh = await startServer<unknown, Model>({ ...options, ...changed })
     onTestFinished(mesh.stop)
     mesh.attach(server)
     return mesh
@@ -214,6 +218,35 @@ test('shared text, private data, public data and HTTP are bounded', async () => 
 
   await mesh.users.erase('ben')
   expect((await mesh.peer.get(['@teams-space', 'user:ben'])).values).toEqual([])
+})
+
+test('an app that adds the option has its earlier entries and files counted', async () => {
+  const { mesh, start, logIn, filesOf } = await appOf()
+  await notesOf(mesh.peer, 'home').in('old').put('a', letters(30_000))
+  await (await filesOf('ben')).add('notes:home', 100_000)
+  await mesh.stop()
+  const next = await start({ model: modelOf({ teamBytesMax: 131_000 }) })
+  const { peer } = await logIn('ben')
+  await notesOf(peer, 'home').put('b', '')
+  await until(async () =>
+    (await next.peer.get(['@teams-space', 'team:home'])).texts[0]?.includes('count')
+  )
+  expect(await outcomeOf(notesOf(peer, 'home').put('c', letters(1000)))).toEqual(teamIsFull)
+})
+
+test('two devices do not both take the last place, and founding and deleting has an end', async () => {
+  const app = await testApp({ model: modelOf({ foundedMax: 1 }) })
+  onTestFinished(app.stop)
+  const { memberships } = app.teams as unknown as InnerTeamServer
+  const take = (team: string) => takePlace(memberships, 'ada', team)
+  const refusals = await Promise.all(['t0', 't0b'].map(take))
+  expect(new Set(refusals)).toEqual(new Set([undefined, 'too many founded']))
+  let team = refusals[0] === undefined ? 't0' : 't0b'
+  for (let round = 1; round <= 11; round++) {
+    await teamListOf(app.peer, team).put(aboutId, null, { version: 1 })
+    team = `t${round}`
+    expect(await take(team)).toBe(round <= 10 ? undefined : 'founded too often')
+  }
 })
 
 test('deleted keys are bounded too', async () => {
