@@ -417,11 +417,6 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'cannot get more space by leaving its teams, or under ids that are no team',
       'nodejs/model/space.test.ts',
       'a user founds only so many teams'
-    ],
-    [
-      'cannot take the last room of a server that has a bound',
-      'nodejs/model/space.test.ts',
-      'one user does not get the last room'
     ]
   ],
   'A server, or another replica': [

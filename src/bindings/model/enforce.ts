@@ -6,7 +6,6 @@ import { checkWrites } from '../../store/operations/write-check.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { spaceJudge } from '../space/check.ts'
 import { Counts } from '../space/counts.ts'
-import { keepingLastRoom } from '../space/last-room.ts'
 import type { NamesUnder } from '../teams/erasing.ts'
 import type { CheckedRules } from '../teams/rules.ts'
 import { judgeOf } from './server-check.ts'
@@ -38,10 +37,8 @@ export function enforceRules(
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
   // The judge of space counts each write that it lets pass, so it comes last.
   const [ofModel, ofSpace] = [judgeOf(rules, onError), counts && spaceJudge(counts)]
-  const both: Judge | undefined =
+  const judge: Judge | undefined =
     ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
-  const boundsUsers = rules.itemsMax !== undefined || rules.space !== undefined
-  const judge = boundsUsers ? keepingLastRoom(peer, both) : both
   if (judge !== undefined) checkWrites(peer, judge)
   return {
     judge,

@@ -345,17 +345,6 @@ test('without a bound, the files in past teams leave a user room, but not withou
   expect((await mesh.peer.range('@teams-space')).entries).toEqual([])
 })
 
-test('with itemsMax, one user does not get the last room of a server', async () => {
-  const teams = defineTeams({ roles, itemsMax: 5 }) as unknown as Model
-  const { logIn } = await appOf(undefined, { teams, peer: { storageBytesMax: 1_000_000 } })
-  const [ada, ben] = [await logIn('ada'), await logIn('ben')]
-  const noteAt = (at: number) => notesOf(ben.peer, 'home').in(`${at}`)
-  const { taken, reason } = await fill(at => noteAt(at).put('a', letters(50_000)))
-  expect([taken > 12, reason]).toEqual([true, expect.stringContaining('nearly full')])
-  await notesOf(ada.peer, 'flat').put('tea', letters(50_000))
-  await noteAt(0).delete('a')
-})
-
 test('four servers share one count', async () => {
   const [key, model] = [createKey(), modelOf({ teamBytesMax: 100_000 })]
   const shared = { ...smallRing, cluster, authority: authorityOf(key) }
