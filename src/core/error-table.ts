@@ -389,7 +389,8 @@ export interface ErrorTable {
    * No server can check this write yet. The servers lack the app's model, theirs is older than the
    * page's, or too few of them answer. A device keeps the write and tries again, and an `error` event
    * tells of that.
-   * @remedy Finish the deploy, and start each server with the model.
+   * @remedy Finish the deploy, and start each server with the model. If the message names a field that
+   * the app no longer has, add it to `dropped` of its collection.
    */
   ERR_DEFERRED: 'QuorumError'
   /**

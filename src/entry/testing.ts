@@ -19,7 +19,7 @@ export {
 /**
  * Starts the teams and the actions of an app on a test cluster. It has no files.
  *
- * @example const started = await testApp({ teams: rules })
+ * @example const started = await testApp({ model })
  */
 export function testApp<
   const Rules extends TeamRules,

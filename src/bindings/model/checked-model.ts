@@ -13,6 +13,7 @@ export interface CheckedCollection {
   readonly schema: StandardSchemaV1 | undefined
   readonly encrypted: CollectionDeclaration['encrypted']
   readonly bytesMax: number
+  readonly dropped: ReadonlySet<string>
   /** By role. Those of a private or public collection are under `undefined`. */
   readonly limits: ReadonlyMap<string | undefined, Limits>
 }

@@ -22,6 +22,7 @@ type Problem = (text: string) => void
 type Rights = ReadonlyMap<string, unknown>
 
 const bytesMaxDefault = 256 * 1024
+const droppedMax = 1000
 /** A team's object has its collections beside these, and `await` looks for a `then`. */
 const takenNames = new Set(
   'id name role isNew isBeyondLimit can members space invite withdraw setRole remove leave rename delete then'.split(
@@ -138,9 +139,9 @@ function modelOf(collections: CheckedModel['collections'], revision: number): Ch
 function kindOf(
   name: string,
   given: unknown
-): Pick<CheckedCollection, 'options' | 'schema' | 'encrypted' | 'bytesMax'> {
+): Pick<CheckedCollection, 'options' | 'schema' | 'encrypted' | 'bytesMax' | 'dropped'> {
   const ofValues = ['of', 'version', 'upgrade', 'codec', 'merge']
-  const all = [...ofValues, 'schema', 'bytesMax', 'encrypted', 'sharedText']
+  const all = [...ofValues, 'schema', 'bytesMax', 'dropped', 'encrypted', 'sharedText']
   const reader = new OptionReader(`model.collections.${name}`, given ?? null, all)
   const need = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -193,8 +194,10 @@ function kindOf(
     1,
     valueBytesMax
   )
+  const dropped = new Set(reader.texts('dropped', [], droppedMax))
+  need(dropped.size === 0 || has('of'), 'dropped needs a data type (of)')
   reader.finish()
   const named = ofValues.filter(option => has(option)).map(option => [option, reader.get(option)])
   const options = isText ? undefined : (Object.fromEntries(named) as CollectionOptions<unknown>)
-  return { options, schema, encrypted, bytesMax }
+  return { options, schema, encrypted, bytesMax, dropped }
 }

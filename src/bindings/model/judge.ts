@@ -35,9 +35,11 @@ export function noveltyOf({ collection, written, effect }: JudgedWrite): string 
   const version = collection.options?.version ?? 1
   if (effect.version() > version)
     return `The entry has version ${effect.version()}, and the server's model has ${version}.`
-  // An older page still writes the fields that the model has dropped.
+  // In an earlier version, a field may have had another type.
   if (effect.version() < version) return undefined
-  const unknown = effect.misfits().find(({ isUnknown }) => isUnknown)
+  const unknown = effect
+    .misfits()
+    .find(({ isUnknown, path }) => isUnknown && !collection.dropped.has(path.at(-1) ?? ''))
   return unknown && `${named(unknown.path)} is not in the server's model.`
 }
 
@@ -96,11 +98,13 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
   const againstEdit = (): string | undefined => {
     const { edit } = limits
     if (edit === undefined) return 'You may not change this entry.'
+    // A dropped field is closed to nobody, because no new page reads it.
+    const isClosed = (name: string): boolean =>
+      !hasField(edit, name) &&
+      !(collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name))
     const field =
       firstClosed(edit, before) ??
-      (edit === true
-        ? undefined
-        : effect?.statedFields(write.peerId).find(name => !hasField(edit, name)))
+      (edit === true ? undefined : effect?.statedFields(write.peerId).find(isClosed))
     if (field !== undefined) return `You may not change the field ${field}.`
     if (effect?.speaksForOthers(write.peerId) === true)
       return 'Your change builds on edits of others that the server does not have.'

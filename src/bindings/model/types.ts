@@ -23,8 +23,14 @@ export interface CollectionDeclaration<Value = unknown> {
    * @default only the data type is checked
    */
   readonly schema?: StandardSchemaV1
-  /** As for `peer.collection`. Raise it when a field goes. @default 1 */
+  /** As for `peer.collection`. @default 1 */
   readonly version?: number
+  /**
+   * The stored names of fields that the type once had, at any depth. Old tabs still write them, and
+   * an entry that is moved takes them along. The server takes no other field that the type lacks.
+   * @default none
+   */
+  readonly dropped?: readonly string[]
   /** As for `peer.collection`. */
   readonly upgrade?: (value: NoInfer<Value>, version: number) => NoInfer<Value>
   /** In place of `of`, as for `peer.collection`. */

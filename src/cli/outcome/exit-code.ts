@@ -50,6 +50,7 @@ const BY_CODE: { readonly [Code in ErrorCode]?: number } = {
   ERR_KEY_TOO_LARGE: exitCode.usage,
   ERR_VALUE_TOO_LARGE: exitCode.usage,
   ERR_VALUE_TOO_DEEP: exitCode.usage,
+  ERR_REJECTED: exitCode.usage,
   ERR_MAX_KEYS: exitCode.io,
   ERR_WIRE_UNSUPPORTED: exitCode.config
 }

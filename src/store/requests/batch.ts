@@ -212,11 +212,12 @@ async function allEnded<Value>(promises: readonly Promise<Value>[]): Promise<Val
 function isDurable(outcome: PutOutcome): boolean {
   if (outcome.status === 'ok') return outcome.durable
   const cause = putError(outcome)
+  const { reason } = cause.details
   throw new StoreError(
     cause.code,
     'The owners have refused a write of this batch: see the cause. peer.refused() lists it, ' +
       'with the deletes of the batch, which were not made. The other writes go on.',
-    { outcome: 'indeterminate', cause }
+    { outcome: 'indeterminate', cause, details: reason === undefined ? {} : { reason } }
   )
 }
 

@@ -275,17 +275,33 @@ test('a field of the next deploy waits on its device, and arrives after the depl
   await deploy({ model: modelWith(next) })
   await until(() => ada.sync().snapshot() === 'on the server')
   expect((await notesOf(mesh.peer, next).get('1')).value).toEqual({ title: 'Tea', done: true })
+})
 
-  // The next version drops that field, and an open tab still writes it.
-  await deploy({ model: modelWith({ ...notes, version: 2 }) })
-  expect(
-    await outcomeOf(notesOf(ada, next).put('2', { title: 'Milk', done: true }, { w: 2 }))
-  ).toBe('taken')
-  expect(
-    await outcomeOf(
-      notesOf(ada, { ...notes, version: 2 }).update('1', () => ({ title: 'Rum' }), { w: 2 })
-    )
-  ).toBe('taken')
+test('an old tab still writes, puts back and edits a field that the model has dropped', async () => {
+  const old = { of: record({ title: text(), done: flag() }) }
+  const dropping = defineModel({
+    collections: { notes: { ...notes, version: 2, dropped: ['done'] } },
+    roles: {
+      boss: { notes: 'write', members: 'manage' },
+      technician: { notes: { edit: ['title'] } },
+      dispatcher: {},
+      archivist: {}
+    }
+  })
+  const { mesh, client } = await realApp({ model: dropping as never })
+  const [ada, ben] = [await client('ada'), await client('ben')]
+  const [ofAda, ofBen] = [notesOf(ada, old).in('firm'), notesOf(ben, old).in('firm')]
+  const stored = notesOf(mesh.peer, { ...notes, version: 2 }).in('firm')
+  const [tea, strict] = [{ title: 'Tea', done: true }, { w: 2 }]
+  await stored.put('1', { title: 'Milk' })
+  await ofBen.update('1', () => tea, strict)
+  await ofAda.delete('1', strict)
+  await ofAda.put('1', tea, strict)
+  await ofAda.put('2', tea, strict)
+  expect((await stored.entries()).entries.map(({ value }) => value)).toEqual([
+    { title: 'Tea' },
+    { title: 'Tea' }
+  ])
 })
 
 test('pages of two versions edit an entry that the model upgrades, each within its role', async () => {
