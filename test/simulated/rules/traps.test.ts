@@ -9,8 +9,9 @@ import {
 import { Inbox } from '../../../src/bindings/actions/inbox.ts'
 import { anyJson } from '../../../src/bindings/actions/stored.ts'
 import type { Actions } from '../../../src/bindings/actions/types.ts'
-import { text, type Peer } from '../../../src/entry/public.ts'
+import { text, type PartWork, type Peer } from '../../../src/entry/public.ts'
 import { begunList, senderOf } from '../../../src/support/action-keys.ts'
+import { cell } from '../../../src/support/live.ts'
 import { realSurroundings } from '../../../src/support/surroundings.ts'
 import { Stage } from './stage.ts'
 
@@ -109,4 +110,16 @@ test('a backlog leaves the inbox in a few writes, and only its refusal stays', a
   expect(actions.live().snapshot().refused).toMatchObject([{ input: 0 }])
   // Each write has the whole inbox, so this is the number of actions that were uploaded.
   expect([...lengths].reduce((sum, length) => sum + length)).toBeLessThan(3 * count)
+})
+
+test('a part that sends its work after the writes does not wait for ever for the action behind it', async () => {
+  const { stage, cluster, device, actions } = await staged()
+  const { peer } = stage.process(device) ?? expect.unreachable()
+  const work = cell<PartWork>({ state: 'saved here', unsent: 1, refused: 0, problems: [] })
+  peer.addPart({ kind: 'scan', name: 'scans', work, sent: () => peer.sent() })
+  await cluster.ask(device, () => actions.send('submit', null))
+  expect(await cluster.ask(device, () => peer.outbox())).toHaveLength(1)
+  expect(await cluster.runUntil(() => peer.sync().snapshot() === 'on the server', 20_000)).toBe(
+    true
+  )
 })
