@@ -13,6 +13,7 @@ import {
   grantsAdding,
   grantsKey,
   grantsList,
+  hasLabels,
   keepsReading,
   type Grant,
   type Right
@@ -207,6 +208,12 @@ export class TicketHolder {
     const terms = this.held?.terms
     if (terms?.role !== 'client') return true
     return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
+  }
+
+  /** True if the servers judge each write of this client by the app's model. */
+  get isChecked(): boolean {
+    const terms = this.held?.terms
+    return terms?.role === 'client' && hasLabels(terms.grants)
   }
 
   /** Refuses what the owners would refuse, also offline. */

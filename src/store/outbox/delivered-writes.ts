@@ -66,6 +66,10 @@ export class DeliveredWrites {
     // If a server is now restored from an old backup, only this write can take that value away
     // again.
     if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
+    // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
+    // from her, and his only on top of hers.
+    const isChecked = this.#parts.tickets?.isChecked === true && !entry.isOfInbox
+    if (receipt.isSpareCopy && isChecked && !wasRepetition && !isDeleted(record)) return
     // The write is superseded, so a spare copy of it saves nothing.
     receipt.isSpareCopy = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
