@@ -46,7 +46,9 @@ export function noveltyOf({ collection, written, effect }: JudgedWrite): string 
 /** An entry that is malformed already may stay so in the fields that a write leaves alone. */
 export function misfitOf({ collection, before, written, effect }: JudgedWrite): string | undefined {
   const { bytesMax, schema } = collection
-  if (written.value === undefined) return undefined
+  // A delete of some siblings shows what those have hidden in the others.
+  if (written.value === undefined)
+    return leavesOtherValue(effect) ? issueOf(schema, effect) : undefined
   if (effect?.isReadable() === false) return 'The value is not of the type of its collection.'
   const bytes = effect?.bytesBeyond(bytesMax) ?? written.value.length
   if (bytes > bytesMax && before.every(({ value }) => (value?.length ?? 0) < bytes))
@@ -54,6 +56,13 @@ export function misfitOf({ collection, before, written, effect }: JudgedWrite): 
   if (effect === undefined) return undefined
   const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)
   if (misfit !== undefined) return `${named(misfit.path)} does not fit its type.`
+  return issueOf(schema, effect)
+}
+
+const leavesOtherValue = (effect: WriteEffect | undefined): effect is WriteEffect =>
+  effect?.after() !== undefined && !isSameData(effect.before(), effect.after())
+
+function issueOf(schema: CheckedCollection['schema'], effect: WriteEffect): string | undefined {
   const issue = schema && newIssueOf(schema, effect)
   return (
     issue && (issue.path.length === 0 ? issue.message : `${named(issue.path)}: ${issue.message}`)
@@ -66,6 +75,28 @@ const againstAnyAdd = ({ before }: JudgedWrite): string =>
     ? 'You may not add an entry here.'
     : 'This entry has been deleted, and you may not add it again.'
 
+/** The first field beyond `fields` in which `after` differs from the entry, or from `defaults`. */
+function closedChangeOf(
+  effect: WriteEffect | undefined,
+  fields: FieldSet,
+  defaults?: unknown
+): string | undefined {
+  if (fields === true || effect === undefined) return undefined
+  const [before, after] = [defaults ?? effect.before(), effect.after()]
+  const closed = Object.keys(after as object).filter(name => !fields.has(name))
+  const changed = closed.filter(name => differsIn(name, before, after))
+  const is = changed.length === 0 ? undefined : effect.original('after')
+  // Ben's old tab sets the status, and `upgrade` fills a closed field from it. That is the app's
+  // change, if he has left the closed fields of the original alone.
+  const was =
+    is && (defaults ? { ...is, value: defaults, upgraded: defaults } : effect.original('before'))
+  if (is === undefined || was?.version !== is.version) return changed[0]
+  if (closed.some(name => differsIn(name, was.value, is.value))) return changed[0]
+  return changed.find(
+    name => differsIn(name, was.upgraded, before) || differsIn(name, is.upgraded, after)
+  )
+}
+
 /** Ask {@link misfitOf} first, since this needs a value that can be read. */
 export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
   const { collection, id, written, effect } = write
@@ -77,21 +108,22 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
     objectionOf(limits, { ...who, id, before: from, after: to })
   const againstDelete = (value: unknown): string | undefined =>
     limits.delete ? ask(value, undefined) : 'You may not delete this entry.'
-  if (written.value === undefined) {
+  const after = effect?.after()
+  const againstTombstone = (): string | undefined => {
     if (isUnreadable && limits.edit !== undefined && !limits.delete) return ask(before, before)
     // Somebody else has deleted the entry, or its device has added and deleted it offline.
-    return limits.delete && !exists ? undefined : againstDelete(before)
+    if (limits.delete && !exists) return undefined
+    // Ben could hide a value in a sibling, and then delete the other siblings.
+    const isEdit = limits.edit !== undefined && leavesOtherValue(effect)
+    const isBeyondRole = isEdit && (closedChangeOf(effect, limits.edit) ?? ask(before, after))
+    return againstDelete(before) ?? (isBeyondRole ? 'This entry has changed meanwhile.' : undefined)
   }
-  const after = effect?.after()
+  if (written.value === undefined) return againstTombstone()
   if (write.setsExpiry && againstDelete(after) !== undefined)
     return 'You may not let this entry expire.'
-  const firstClosed = (fields: FieldSet, from: unknown): string | undefined =>
-    fields === true
-      ? undefined
-      : Object.keys(after as object).find(name => !fields.has(name) && differsIn(name, from, after))
   const againstAdd = (): string | undefined => {
     if (limits.add === undefined) return againstAnyAdd(write)
-    const field = firstClosed(limits.add, type && defaultsOf(type))
+    const field = closedChangeOf(effect, limits.add, type && defaultsOf(type))
     return field === undefined ? ask(undefined, after) : `You may not set the field ${field}.`
   }
   if (!exists) return againstAdd()
@@ -103,7 +135,7 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
       !hasField(edit, name) &&
       !(collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name))
     const field =
-      firstClosed(edit, before) ??
+      closedChangeOf(effect, edit, isUnreadable ? before : undefined) ??
       (edit === true ? undefined : effect?.statedFields(write.peerId).find(isClosed))
     if (field !== undefined) return `You may not change the field ${field}.`
     if (effect?.speaksForOthers(write.peerId) === true)

@@ -15,7 +15,14 @@ export interface Misfit {
   readonly path: readonly string[]
 }
 
-/** Each function decodes only what it needs. All but the first two need a readable write. */
+/** An entry as it was written in an earlier version, and what `upgrade` makes of that. */
+export interface Original {
+  readonly version: number
+  readonly value: unknown
+  readonly upgraded: unknown
+}
+
+/** Each function decodes only what it needs. From `version` on, they need a readable value. */
 export interface WriteEffect {
   /** The merged value, without the siblings that cannot be read. No schema has seen it. */
   before(): unknown
@@ -25,6 +32,8 @@ export interface WriteEffect {
   valuesToFit(): readonly unknown[]
   /** The `version` of the written value. */
   version(): number
+  /** `undefined` if the collection has no `upgrade`, or the entry has no original. */
+  original(when: 'before' | 'after'): Original | undefined
   /** Those that the write brings. */
   misfits(): readonly Misfit[]
   /** The stored fields of which the write says something new, even if it is their old value. */

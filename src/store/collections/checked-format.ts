@@ -21,7 +21,7 @@ export function checkedFormat<Value>(
         : all
       const write = (isPut: boolean): Uint8Array => {
         const bytes = format.write(siblings, value, { ...writer, isPut }, isKept)
-        if (!passed.has(writer)) check({ ...entry, siblings: all, value: bytes })
+        if (!writer.isPut || !passed.has(writer)) check({ ...entry, siblings: all, value: bytes })
         passed.set(writer, { isPut })
         return bytes
       }

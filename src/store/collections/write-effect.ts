@@ -14,6 +14,7 @@ import { siblingInfo } from '../requests/read-results.ts'
 import { deviceOf } from './data-types/actors.ts'
 import { bytesOfNotes, misfitsIn, speaksForOthers, statedFields } from './data-types/audit.ts'
 import { decodeStore, isSameJson, type DotStore } from './data-types/dot-store.ts'
+import { originalsIn } from './data-types/originals.ts'
 import { asStored, codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
 
@@ -70,6 +71,7 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       // A misfit that the merge passes over would still make each update of the entry fail.
       valuesToFit: () => [...alone(), values.after()],
       version: () => version,
+      original: () => undefined,
       misfits: once(() => (alone().every(value => encodes(codec, value)) ? [] : [wholeValue])),
       statedFields: () => [],
       speaksForOthers: () => false,
@@ -96,6 +98,15 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     after,
     valuesToFit: () => [after()],
     version: () => own().version,
+    original: when => {
+      const store = upgrade && (when === 'before' ? was() : willBe())
+      const [original] =
+        store === undefined ? [] : store.version < version ? [store] : originalsIn(store)
+      if (original === undefined || original.version === 0) return undefined
+      const value = type.read(original.root)
+      const upgraded = asStored(type, upgrade?.(value, original.version))
+      return { version: original.version, value, upgraded }
+    },
     // A stale copy may have a misfit that somebody has mended since.
     misfits: once(() => [
       ...(misfitsIn(type, own().root).length === 0

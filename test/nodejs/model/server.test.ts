@@ -1,9 +1,11 @@
 /** Each kind of limit against each way in, on a real server, by clients that check nothing. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
 import { flag, json, number, record, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { defineModel, defineTeams } from '../../../src/entry/teams.ts'
+import { deviceOf } from '../../../src/store/collections/data-types/actors.ts'
 import { nextEvent, temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 import { boiler, fields, job, outcomeOf, type Job } from './plumbers.ts'
@@ -172,6 +174,12 @@ test('what the typed value hides is judged too', async () => {
       ([, , root]) => void below(root, '.tags', '+"gas"')[0].push(['zzzzzz.1aaaa', 1, 0, '0']),
       'You may not change the field tags.'
     ],
+    [
+      ben,
+      ([, , root]) =>
+        void below(root, '.tags', '+"gas"')[0].push([deviceOf(ben.peerId), 1, 0, '0']),
+      'You may not change the field tags.'
+    ],
     [ben, stored => void (stored[1] = stored[1].map(([actor]) => [actor, 1e9])), foreign],
     [ben, stored => void stored[1].push([String(stored[1][0]).slice(0, 6), 2 ** 50]), foreign],
     [ben, ([, , root]) => setField(root, '^', [[['^0', 1, 1, '[2,["a"],[]]']], []]), foreign]
@@ -304,6 +312,20 @@ test('an old tab still writes, puts back and edits a field that the model has dr
   ])
 })
 
+/** An app with one collection, in which the technician has these limits. */
+function appWith(declared: object, limits: object) {
+  const model = defineModel({
+    collections: { notes: declared as typeof notes },
+    roles: {
+      boss: { notes: 'write', members: 'manage' },
+      technician: { notes: limits },
+      dispatcher: {},
+      archivist: {}
+    }
+  })
+  return realApp({ model: model as never })
+}
+
 test('pages of two versions edit an entry that the model upgrades, each within its role', async () => {
   const first = { of: record({ notes: text(), kilos: number() }) }
   const second = {
@@ -314,16 +336,7 @@ test('pages of two versions edit an entry that the model upgrades, each within i
       grams: old.kilos * 1000
     })
   }
-  const upgraded = defineModel({
-    collections: { notes: second },
-    roles: {
-      boss: { notes: 'write', members: 'manage' },
-      technician: { notes: { edit: ['notes'] } },
-      dispatcher: {},
-      archivist: {}
-    }
-  })
-  const { mesh, client } = await realApp({ model: upgraded as never })
+  const { mesh, client } = await appWith(second, { edit: ['notes'] })
   const [ada, ben] = [await client('ada'), await client('ben')]
   const change = (peer: Peer, options: object, changed: object) =>
     notesOf(peer, options)
@@ -343,6 +356,62 @@ test('pages of two versions edit an entry that the model upgrades, each within i
   )
   const { value } = await notesOf(mesh.peer, second).in('firm').get('1')
   expect(value).toEqual({ notes: 'new again', kilos: 3, grams: 3000 })
+})
+
+test('what upgrade fills in from an edit of an old tab does not count against its role', async () => {
+  const first = { of: record({ status: text(), kilos: number() }) }
+  const second = {
+    of: record({ status: text(), kilos: number(), label: text() }),
+    version: 2,
+    upgrade: (old: { status: string; kilos: number; label: string }) => ({
+      ...old,
+      label: `${old.status}, ${old.kilos} kg`
+    })
+  }
+  const { mesh, client } = await appWith(second, { add: ['status'], edit: ['status'] })
+  const ben = await client('ben')
+  const change = (options: object, id: string, changed: object) =>
+    notesOf(ben, options)
+      .in('firm')
+      .update(id, old => ({ kilos: 0, ...old, ...changed }))
+  const stored = notesOf(mesh.peer, second).in('firm')
+  expect(await outcomeOf(change(first, '1', { status: 'open' }))).toBe('taken')
+  expect(await outcomeOf(change(first, '1', { status: 'started' }))).toBe('taken')
+  const acrossReload = async () => {
+    await change(first, '1', { status: 'done' })
+    await change(second, '1', { status: 'paid' })
+  }
+  expect(await offline(ben, acrossReload)).toBe('taken')
+  expect((await stored.get('1')).value).toEqual({ status: 'paid', kilos: 0, label: 'done, 0 kg' })
+  expect(await outcomeOf(change(second, '1', { label: 'free' }))).toBe(
+    'You may not change the field label.'
+  )
+  expect(await outcomeOf(change(first, '2', { status: 'open', kilos: 1 }))).toBe(
+    'You may not set the field kilos.'
+  )
+})
+
+test('a delete of some siblings shows nothing that its writer may not write', async () => {
+  const { mesh, client } = await appWith(
+    { of: job, schema: z.object({ status: z.enum(['open', 'done']) }) },
+    { edit: ['notes'], delete: true }
+  )
+  const stored = mesh.peer.collection('notes', { of: job }).in('firm')
+  for (const [user, field, wanted] of [
+    ['ada', 'status', expect.stringMatching(/^The field status: /)],
+    ['ben', 'address', 'This entry has changed meanwhile.'],
+    ['ben', 'notes', 'taken']
+  ] as const) {
+    const [peer, key] = [await client(user), ['notes:firm', field] as const]
+    await stored.put(field, boiler)
+    const { texts, context } = await peer.get(key)
+    const hidden = JSON.parse(texts[0] ?? '') as Stored
+    setField(hidden[2], `.${field}`, register('"hidden"', 1))
+    await peer.put(key, null, JSON.stringify(hidden), { w: 2 })
+    expect(await outcomeOf(peer.delete(key, context, { w: 2 }))).toEqual(wanted)
+    const shown = wanted === 'taken' ? { ...boiler, notes: 'hidden' } : boiler
+    expect((await stored.get(field)).value).toEqual(shown)
+  }
 })
 
 test('a rule that throws refuses the write, is reported, and stops nothing', async () => {

@@ -105,9 +105,11 @@ export function statedFields(
       // Each upgrade dates a register a millisecond later.
       if (name === '=')
         return value[2] > (latest(earlier.values)?.[2] ?? 0) + (isUpgrade ? after.version : 0)
-      // A device adds up its own old counts in any counter.
-      if (isUpgrade || value[0] === device) return false
-      return !hasDot(earlier, value) && !hasSeen(before.seen, value)
+      if (isUpgrade || hasDot(earlier, value)) return false
+      // A device adds up its own old counts in any counter, and an upgrade that loses gives back
+      // what it had replaced. Elsewhere an old dot in a new place would outlast a removal.
+      const mayBeOld = name === '#' || upgraders.size > 0
+      return !mayBeOld || (value[0] !== device && !hasSeen(before.seen, value))
     }
     return (
       node.values.some(isNew) ||

@@ -129,6 +129,6 @@ export function withOriginal(store: DotStore, original?: DotStore): DotStore {
  * A page of commit 817c4ac leaves several notes when it merges, and one of an earlier version when
  * it upgrades.
  */
-function originalsIn({ root, version }: DotStore): readonly DotStore[] {
+export function originalsIn({ root, version }: DotStore): readonly DotStore[] {
   return childOf(root, '<').values.flatMap(note => (note[1] === version ? storeOf(note[3]) : []))
 }
