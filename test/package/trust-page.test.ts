@@ -334,6 +334,16 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'clear deletes only what the role may delete'
     ],
     [
+      'cannot pass the check by handing a copy off, as a replica does',
+      'simulated/scenarios/hostile-client.test.ts',
+      'a handoff stores nothing at a server with a check'
+    ],
+    [
+      'cannot hide a value in a sibling, and show it by a delete of the others',
+      'nodejs/model/server.test.ts',
+      'a delete of some siblings shows nothing'
+    ],
+    [
       'cannot hide a change in an expiry, a field, a version, a time or what it claims to have seen',
       'nodejs/model/server.test.ts',
       'what the typed value hides is judged too'

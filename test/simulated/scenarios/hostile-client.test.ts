@@ -29,6 +29,7 @@ import {
 } from '../../../src/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
+import { checkWrites } from '../../../src/store/operations/write-check.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own } from './authority.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'
@@ -166,6 +167,26 @@ test('every peer refuses reads, ranges, watches and forwarded puts beyond the gr
       requests.map(() => ({ status: 'forbidden' }))
     )
   expect(await cluster.raw(client, ada, range(mine))).toMatchObject([{ isEnd: true }])
+})
+
+test('a handoff stores nothing at a server with a check, or under a ticket with labels', async () => {
+  const cluster = await guardedCluster()
+  const plain = await cluster.client(own('k'))
+  const labelled = await cluster.client({
+    grants: [
+      { prefix: 'k', read: true, write: true },
+      { prefix: 'me', read: true, label: '1/ben' }
+    ]
+  })
+  const storedOf = (client: PeerId, server: PeerId) =>
+    cluster.raw(client, server, handoff('k', dotOf(client)))
+  // This check would allow every put.
+  await cluster.ask(ada, async peer => checkWrites(peer, () => undefined))
+  expect(await storedOf(plain, ada)).toMatchObject([{ stored: [] }])
+  expect(await storedOf(labelled, ada)).toMatchObject([{ stored: [] }])
+  expect(await storedOf(labelled, ben)).toMatchObject([{ stored: [] }])
+  expect([ada, ben, cyd].flatMap(server => cluster.keys(server))).toEqual([])
+  expect(await storedOf(plain, ben)).toMatchObject([{ stored: [0] }])
 })
 
 test('owners take from a client only its own dots, under its grants', async () => {
