@@ -214,7 +214,16 @@ export class Collections {
       if (store === undefined) throw new Unchanged()
       return encodeStore(store)
     }
-    const format = this.#formats<unknown>(list, { of: given.of }, () => ({ ...inner, write }))(id)
+    // A role may add the entry and not edit it. Its user has asked for no edit, so none is refused.
+    const check: EntryCheck = amending => {
+      try {
+        given.check?.(amending)
+      } catch {
+        throw new Unchanged()
+      }
+    }
+    const options = { of: given.of, check: given.check && check }
+    const format = this.#formats<unknown>(list, options, () => ({ ...inner, write }))(id)
     const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
     await this.#parts.editor
       .write(entryKey(list, id), format, change, {})

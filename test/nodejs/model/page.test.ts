@@ -2,7 +2,7 @@
 import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
 import { problemsOfDevice } from '../../../src/bindings/session/all-work.ts'
 import { readableValues, type Peer } from '../../../src/entry/nodejs.ts'
-import { collectionsOf } from '../../../src/entry/teams.ts'
+import { collectionsOf, defineModel } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
 import { until } from '../../setup/until.ts'
 import { boiler, job, model, outcomeOf, staff, type Job } from './plumbers.ts'
@@ -238,6 +238,27 @@ test('an encrypted collection takes its keys in the page, and keeps its limits',
   expect(
     Buffer.from((await app.peer.get(['codes:firm', 'door'])).values[0] ?? []).includes('1234')
   ).toBe(false)
+})
+
+test('a role that may only add and delete moves a counted entry by two calls', async () => {
+  const moving = defineModel({
+    collections: { jobs: { of: job } },
+    public: { jobs: { add: true, delete: true } }
+  })
+  const app = await testApp({ model: moving })
+  onTestFinished(app.stop)
+  const stored = collectionsOf(app.peer, moving).everyone.jobs
+  await stored.put('1', boiler)
+  const { teams, peer } = await app.logIn('ben')
+  const { jobs } = teams.everyone
+  await jobs.get('1')
+  await jobs.in('done').put('1', boiler)
+  peer.cutNetwork(true)
+  await jobs.delete('1')
+  peer.cutNetwork(false)
+  await settled(peer)
+  expect(await peer.outbox()).toEqual([])
+  expect([await stored.keys(), (await stored.in('done').get('1')).value]).toEqual([[], boiler])
 })
 
 test('a founder writes under the model before the server knows her team', async () => {
