@@ -137,14 +137,14 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
     upgrade: old => ({ ...old, due: 'some day' })
   })
   const way = scene.pick(['put and delete', 'delete and put', 'batch', 'undo'] as const)
-  const target = way === 'undo' ? 'todo' : 'doing'
-  await scene.until(hers.in('todo').put('taxes', card))
+  const target = way === 'undo' ? 'backlog' : 'doing'
+  await scene.until(hers.in('backlog').put('taxes', card))
   const his = (peer: Peer) => peer.collection('drafts', first)
-  const { value } = await bob.do(peer => his(peer).in('todo').get('taxes'))
+  const { value } = await bob.do(peer => his(peer).in('backlog').get('taxes'))
   if (value === undefined) throw new Error('Bob does not see the card.')
   if (scene.oneIn(2)) bob.device.setLink('offline')
   await bob.do(async peer => {
-    const [from, to] = [his(peer).in('todo'), his(peer).in(target)]
+    const [from, to] = [his(peer).in('backlog'), his(peer).in(target)]
     if (way === 'batch')
       return void (await peer.batch(batch => {
         batch.put(to, 'taxes', value)

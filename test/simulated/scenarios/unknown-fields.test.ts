@@ -62,13 +62,13 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
       })
       .in(list)
   const put: Act = peer => his(peer, 'doing').put('tax', seen)
-  const remove: Act = peer => his(peer, 'todo').delete('tax')
-  const clear: Act = peer => his(peer, 'todo').clear()
-  const putBack: Act = peer => his(peer, 'todo').put('tax', seen)
+  const remove: Act = peer => his(peer, 'backlog').delete('tax')
+  const clear: Act = peer => his(peer, 'backlog').clear()
+  const putBack: Act = peer => his(peer, 'backlog').put('tax', seen)
 
   async function after(list: string, steps: readonly Act[]) {
-    const { cluster, ben } = await withOldPage(peer => hers(peer, 'todo').put('tax', card))
-    expect((await cluster.ask(ben, peer => his(peer, 'todo').get('tax'))).value).toEqual(seen)
+    const { cluster, ben } = await withOldPage(peer => hers(peer, 'backlog').put('tax', card))
+    expect((await cluster.ask(ben, peer => his(peer, 'backlog').get('tax'))).value).toEqual(seen)
     for (const step of steps) await cluster.ask(ben, step)
     return (await cluster.ask(ada, peer => hers(peer, list).get('tax'))).value
   }
@@ -78,12 +78,12 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
     ['a delete and a put', 'doing', [remove, put]],
     ['both at once', 'doing', [peer => Promise.all([put(peer), remove(peer)])]],
     ['a put and a clear', 'doing', [put, clear]],
-    ['an undo', 'todo', [remove, putBack]],
-    ['the undo of a clear', 'todo', [clear, putBack]],
+    ['an undo', 'backlog', [remove, putBack]],
+    ['the undo of a clear', 'backlog', [clear, putBack]],
     [
       'an undo by an update',
-      'todo',
-      [remove, peer => his(peer, 'todo').update('tax', now => now ?? seen)]
+      'backlog',
+      [remove, peer => his(peer, 'backlog').update('tax', now => now ?? seen)]
     ]
   ])('keeps all fields through %s', async (_, list, steps) => {
     expect(await after(list, steps)).toEqual(card)
@@ -94,7 +94,7 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
     const move: Act = peer =>
       peer.batch(batch => {
         batch.put(his(peer, 'doing'), 'tax', { ...seen, ...changed })
-        batch.delete(his(peer, 'todo'), 'tax')
+        batch.delete(his(peer, 'backlog'), 'tax')
       })
     expect(await after('doing', [move])).toEqual({ ...card, ...changed })
   })
@@ -102,22 +102,26 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
   const other = { ...seen, title: 'Taxi', steps: {} }
   test.each<[string, string, readonly Act[]]>([
     ['an equal card, while the first stays', 'doing', [put]],
-    ['another card in its place', 'todo', [remove, peer => his(peer, 'todo').put('tax', other)]],
+    [
+      'another card in its place',
+      'backlog',
+      [remove, peer => his(peer, 'backlog').put('tax', other)]
+    ],
     ['another card elsewhere', 'doing', [peer => his(peer, 'doing').put('tax', other), remove]]
   ])('gives none to %s', async (_, list, steps) => {
     expect(await after(list, steps)).toMatchObject({ due: 'some day', tags: [], likes: 0 })
   })
 
   test('puts back what merges with a concurrent edit', async () => {
-    const { cluster, ben } = await withOldPage(peer => hers(peer, 'todo').put('tax', card))
-    await cluster.ask(ben, peer => his(peer, 'todo').get('tax'))
+    const { cluster, ben } = await withOldPage(peer => hers(peer, 'backlog').put('tax', card))
+    await cluster.ask(ben, peer => his(peer, 'backlog').get('tax'))
     await cutOff(cluster, ben)
     const edited = { ...card, due: '30 June', likes: 4, votes: { ada: 3 } }
-    await cluster.ask(ada, peer => hers(peer, 'todo').update('tax', () => edited))
+    await cluster.ask(ada, peer => hers(peer, 'backlog').update('tax', () => edited))
     for (const step of [remove, putBack]) await cluster.ask(ben, step)
     cluster.heal()
     await cluster.run(60_000)
-    expect((await cluster.ask(ada, peer => hers(peer, 'todo').get('tax'))).value).toEqual(edited)
+    expect((await cluster.ask(ada, peer => hers(peer, 'backlog').get('tax'))).value).toEqual(edited)
   })
 })
 
