@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { sample } from '../../setup/sample.ts'
 import { runDay } from './day.ts'
-import { firstSeedWithTeams } from './scene.ts'
+import { firstSeedWithRules, firstSeedWithTeams } from './scene.ts'
 
 test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
   'writes, text, actions and files have one order, one state and one sign-out: seed %i',
@@ -19,6 +19,15 @@ test.each(Array.from({ length: sample(4) }, (_, index) => index + firstSeedWithT
     const { problems, counts } = await runDay(seed)
     expect(problems).toEqual([])
     expect(counts['team rights checked: write']).toBeGreaterThan(0)
+  }
+)
+
+test.each(Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithRules))(
+  'under a model, nothing forbidden is stored and nothing allowed is refused: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts["answer to an order's edit: ok"]).toBeGreaterThan(0)
   }
 )
 

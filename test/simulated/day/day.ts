@@ -3,6 +3,9 @@ import { Device, type World } from './device.ts'
 import { endDay } from './ending.ts'
 import { faults } from './faults.ts'
 import { Ledger, tokensIn } from './ledger.ts'
+import { openOffice, orderFaults } from './orders/events.ts'
+import { Referee } from './orders/referee.ts'
+import { orderErrands } from './orders/steps.ts'
 import { inRealm, installRealms } from './realm.ts'
 import { Scene } from './scene.ts'
 import { Servers } from './servers.ts'
@@ -30,8 +33,10 @@ export async function runDay(seed: number, tracesMessages = false): Promise<Day>
   const rights = new Rights(scene)
   const traffic = new Traffic(scene, rights)
   const servers = new Servers(scene, ledger, rights)
-  const site = new Site({ scene, ledger, servers, rights, traffic })
-  const world = { scene, ledger, rights, traffic, servers, site, devices: [], links: [] }
+  const referee = new Referee(scene, ledger, rights)
+  const parts = { scene, ledger, servers, rights, traffic, referee }
+  const site = new Site(parts)
+  const world = { ...parts, site, devices: [], links: [] }
   const removeRealms = installRealms()
   try {
     await inRealm(scene.realm, () => play(world))
@@ -45,7 +50,7 @@ export async function runDay(seed: number, tracesMessages = false): Promise<Day>
 }
 
 async function play(world: World): Promise<void> {
-  const { scene, ledger, servers, devices, rights, traffic } = world
+  const { scene, ledger, servers, devices, rights, traffic, referee } = world
   scene.stage.cluster.observer = {
     threw: (peer, error) => scene.found('BROKE', `${peer}: ${String(error)}`),
     becameDurable: (peer, batch) => {
@@ -53,32 +58,43 @@ async function play(world: World): Promise<void> {
         if (operation.type !== 'put') continue
         for (const token of tokensIn(operation.value)) ledger.arrived(ledger.named(token))
         if (scene.hasTeams) rights.stored(operation.key, operation.value)
+        if (scene.hasRules) referee.stored(operation.key, operation.value)
       }
     },
-    sent: (from, to, message) => scene.hasTeams && traffic.sent(from, to, message)
+    sent: (from, to, message) => {
+      if (scene.hasTeams) traffic.sent(from, to, message)
+      if (scene.hasRules) referee.sent(from, to, message)
+    }
   }
-  await servers.start(scene.pick([1, 1, 1, 3]))
-  if (scene.hasTeams) await foundOffice(world)
+  await servers.start(scene.pick(scene.hasRules ? [1, 3] : [1, 1, 1, 3]))
+  if (scene.hasRules) await openOffice(world)
+  else if (scene.hasTeams) await foundOffice(world)
   devices.push(new Device(world, 'phone', 'ann', 2))
   devices.push(
     new Device(world, 'tablet', scene.hasTeams ? 'bob' : scene.pick(users), scene.pick([1, 1, 2]))
   )
-  if (scene.oneIn(4)) devices.push(new Device(world, 'laptop', scene.hasTeams ? 'ann' : 'bob', 1))
+  if (scene.hasRules) devices.push(new Device(world, 'laptop', 'joann', 1))
+  else if (scene.oneIn(4))
+    devices.push(new Device(world, 'laptop', scene.hasTeams ? 'ann' : 'bob', 1))
   for (const device of devices) device.logIn(device.owner)
-  if (scene.hasTeams)
+  if (scene.hasRules) world.changedPage = new ChangedPage(world, 'joann')
+  else if (scene.hasTeams)
     world.changedPage = new ChangedPage(world, scene.pick(['joann', 'joann', 'ann']))
   await scene.pass(2000)
   // A day has only some of the kinds of faults, so that some days have many of the same kind.
   const kinds = Object.entries(faults).filter(() => scene.oneIn(scene.hasTeams ? 3 : 2))
   kinds.push(['offline', faults.offline])
-  if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
+  if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))
+  else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
   const later = (act: () => void): void =>
     scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
   for (let step = 0; step < steps; step++) {
     for (const device of devices) comeBack(device)
     const [device, [kind, fault]] = [scene.pick(devices), scene.pick(kinds)]
     work(device)
-    if (scene.hasTeams && scene.oneIn(4)) changeByBackEnd(world)
+    // Rules are hardest to judge where edits meet.
+    if (scene.hasRules) work(scene.pick(devices))
+    else if (scene.hasTeams && scene.oneIn(4)) changeByBackEnd(world)
     if (!scene.oneIn(3) && fault(world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
   }
@@ -100,6 +116,7 @@ function comeBack(device: Device): void {
 function work(device: Device): void {
   const { scene } = device.world
   const screen = scene.pick(device.runningPages)?.screen
-  const errand = scene.hasTeams && !scene.oneIn(4) ? scene.pick(teamErrands) : scene.pick(errands)
+  const inTeams = scene.hasTeams && !scene.oneIn(4) ? teamErrands : errands
+  const errand = scene.pick(scene.hasRules ? orderErrands : inTeams)
   screen?.page.input(() => scene.watch(runErrand(screen, errand)))
 }

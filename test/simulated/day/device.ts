@@ -12,6 +12,7 @@ import { idOf } from '../scenarios/authority.ts'
 import type { Absence } from './absence.ts'
 import type { FileRows } from './file-device.ts'
 import type { Account, Ledger } from './ledger.ts'
+import type { Referee } from './orders/referee.ts'
 import { Page } from './page.ts'
 import type { Scene } from './scene.ts'
 import type { Screen } from './screen.ts'
@@ -31,6 +32,7 @@ export interface World {
   readonly devices: Device[]
   readonly rights: Rights
   readonly traffic: Traffic
+  readonly referee: Referee
   readonly links: InvitationLink[]
   changedPage?: ChangedPage
 }

@@ -7,6 +7,8 @@ import { teamsOf, type Teams } from '../../../src/entry/teams.ts'
 import { bytesOf } from './app.ts'
 import { tokensIn, waitsForCopy, type Account, type Ledger, type Work } from './ledger.ts'
 import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
+import { models, type Order, type Version } from './orders/model.ts'
+import { officeOf } from './orders/steps.ts'
 import type { Page } from './page.ts'
 import { collections, entriesIn, rules, spotOfKey } from './teams/model.ts'
 import { runErrand, type StepName } from './work.ts'
@@ -15,12 +17,16 @@ export class Screen {
   readonly page: Page
   readonly session: Session
   readonly account: Account
+  /** Of the app, as the page has loaded it. */
+  readonly version: Version
   readonly doc = new Doc()
   readonly tasks: Live<LiveEntries<{ title: string }>>
   /** Set while the document can be edited. */
   synced: SyncedDoc | undefined
   /** Set on a day with teams. */
   teams: Teams<typeof rules> | undefined
+  /** Set on a day with rules. */
+  orders: Live<LiveEntries<Order>> | undefined
   readonly #ledger: Ledger
   #listed = ''
 
@@ -28,6 +34,7 @@ export class Screen {
     this.page = page
     this.session = session
     this.account = page.device.accountOf(session.user)
+    this.version = page.device.world.referee.version
     this.tasks = tasksOf(session.peer).live()
     this.#ledger = page.device.world.ledger
   }
@@ -112,7 +119,11 @@ export class Screen {
   /** The page follows the members and the lists of each team, as far as it may read them. */
   #showTeams(): void {
     const following = new Map<string, () => void>()
-    this.teams = teamsOf(this.session, rules)
+    const { hasRules } = this.page.device.world.scene
+    this.teams = teamsOf<typeof rules>(
+      this.session,
+      hasRules ? (models[this.version] as never) : rules
+    )
     this.teams.live().subscribe(({ teams }) => {
       this.page.note(`shows the teams ${teams.map(({ id, role }) => `${id} ${role}`).join(', ')}`)
       const wanted = new Map<string, () => Live<unknown>>()
@@ -121,6 +132,8 @@ export class Screen {
         for (const name of collections.filter(each => team.can('read', each)))
           wanted.set(team.id + name, () => entriesIn(this.session.peer, name, team.id).live())
       }
+      const office = hasRules ? officeOf(this) : undefined
+      if (office !== undefined) wanted.set('orders', () => (this.orders = office.orders.live()))
       for (const [name, stop] of following) if (!wanted.has(name) && following.delete(name)) stop()
       for (const [name, open] of wanted)
         if (!following.has(name))
@@ -133,7 +146,10 @@ export class Screen {
 
   #list(problems: readonly SessionProblem[]): void {
     if (this.page.screen !== this) return
-    const listed = problems.flatMap(problem => this.workOf(problem))
+    // A role with limits can never bring another's edit of an order back.
+    const listed = problems
+      .flatMap(problem => this.workOf(problem))
+      .filter(({ collection, account }) => collection !== 'orders' || account === this.account)
     const line = listed.map(({ token }) => token).join(' ')
     if (line !== this.#listed) this.page.note(`lists as refused: ${line}`)
     this.#listed = line

@@ -59,6 +59,10 @@ export class Servers {
     return this.#servers.length
   }
 
+  get ids(): readonly PeerId[] {
+    return this.#servers
+  }
+
   get #all(): readonly PeerId[] {
     return [...this.#servers, ...this.#actionServers.keys()]
   }

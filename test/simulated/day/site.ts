@@ -11,6 +11,8 @@ import { serveApp } from './app.ts'
 import type { World } from './device.ts'
 import type { Ledger, Work } from './ledger.ts'
 import { fileBytesMax, grantsWithout } from './model.ts'
+import { models } from './orders/model.ts'
+import type { Referee } from './orders/referee.ts'
 import type { Scene } from './scene.ts'
 import type { Servers } from './servers.ts'
 import { rules } from './teams/model.ts'
@@ -53,6 +55,7 @@ export class Site {
   readonly #servers: Servers
   readonly #rights: Rights
   readonly #traffic: Traffic
+  readonly #referee: Referee
   readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
   readonly #uploads = join(this.#folder, 'uploads')
   readonly #apps = new WeakMap<object, SessionHandler>()
@@ -68,8 +71,10 @@ export class Site {
     ledger,
     servers,
     rights,
-    traffic
+    traffic,
+    referee
   }: Omit<World, 'site' | 'devices' | 'links'>) {
+    this.#referee = referee
     this.#rights = rights
     this.#traffic = traffic
     this.#scene = scene
@@ -203,7 +208,8 @@ export class Site {
 
   #serveTeams(process: Process, { renew }: SessionHandler): TeamServer<typeof rules> {
     const scene = this.#scene
-    const teams = serveTeams(process.peer, rules, {
+    const served: typeof rules = scene.hasRules ? (models[this.#referee.version] as never) : rules
+    const teams = serveTeams(process.peer, served, {
       renew,
       files: {
         deleteGroup: async (group, options) =>

@@ -2,6 +2,7 @@
 import { isStoreError } from '../../../src/core/errors.ts'
 import { fileSteps } from './file-steps.ts'
 import { entriesOf, marked } from './model.ts'
+import { orderSteps } from './orders/steps.ts'
 import type { Screen } from './screen.ts'
 import { begin, taken, type Step } from './step.ts'
 import { spotOfKey } from './teams/model.ts'
@@ -47,6 +48,7 @@ const steps = {
   retitle,
   ...fileSteps,
   ...teamSteps,
+  ...orderSteps,
 
   submit: screen => send(screen, true),
   /** An action that waits for no file. */

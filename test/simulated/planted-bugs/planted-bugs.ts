@@ -14,6 +14,7 @@ import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
+import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
 import { presenceBugs } from './presence-bugs.ts'
@@ -28,6 +29,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deviceBugs,
   ...dayBugs,
   ...teamBugs,
+  ...modelBugs,
   ...editBugs,
   ...excuseBugs,
   ...presenceBugs,

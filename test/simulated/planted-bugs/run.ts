@@ -20,7 +20,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { firstSeedWithTeams } from '../day/scene.ts'
+import { firstSeedWithRules, firstSeedWithTeams } from '../day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
@@ -103,7 +103,7 @@ function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<s
 /** The seeds that found bugs in the same kind of run as this bug has, its own seed first. */
 function seedsFor(bug: PlantedBug): readonly number[] {
   return [bug, ...plantedBugs].flatMap(other =>
-    runKindOf(other) === runKindOf(bug) && other.teams === bug.teams
+    runKindOf(other) === runKindOf(bug) && other.teams === bug.teams && other.model === bug.model
       ? (known[other.name] ?? [])
       : []
   )
@@ -147,7 +147,9 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
     )
     return isFound
   }
-  const skipped = bug.teams === true && values.at === undefined ? firstSeedWithTeams - 1 : 0
+  const first =
+    bug.model === true ? firstSeedWithRules : bug.teams === true ? firstSeedWithTeams : 1
+  const skipped = values.at === undefined ? first - 1 : 0
   const tried = [...new Set([...seedsFor(bug), ...range.map(seed => seed + skipped)])]
   const caught = await seedThatFinds(planting, bug, tried, control)
   if (caught.seed === undefined) delete known[bug.name]

@@ -4,11 +4,12 @@ import { logOf } from '../../../../src/core/document-log.ts'
 import type { PeerId } from '../../../../src/core/identifiers.ts'
 import { itemKey, listPrefix } from '../../../../src/core/ring/two-part-key.ts'
 import { nothingSeen } from '../../../../src/core/versions/record.ts'
-import type { Message } from '../../../../src/protocol/wire/messages.ts'
+import type { Message, MessageOf } from '../../../../src/protocol/wire/messages.ts'
 import { utf8 } from '../../../../src/support/text.ts'
 import { bytesOf } from '../../../setup/message-arbitraries.ts'
 import { authority, idOf } from '../../scenarios/authority.ts'
 import type { World } from '../device.ts'
+import { forgery } from '../orders/forgeries.ts'
 import { collections, users } from './model.ts'
 
 const triesEveryMs = 500
@@ -59,7 +60,7 @@ export class ChangedPage {
     const scraps = utf8(`${group(scene.pick(collections))}:scraps`)
     const entry = itemKey(scraps, utf8(`scrap~${scene.pick(users)}`))
     const [server, id] = [scene.pick(servers), 1_000_000 + this.#requests++]
-    const put = (key: Uint8Array): Message => ({
+    const put = (key: Uint8Array): MessageOf<'forward-put'> => ({
       type: 'forward-put',
       id,
       key,
@@ -92,8 +93,9 @@ export class ChangedPage {
       'edits a text': () => put(itemKey(logOf(entry), utf8(`${id}~${this.#user}`)))
     }
     const [what, make] = scene.pick(Object.entries(tries))
-    const message = make()
-    scene.count(`changed page: ${what}`)
+    const forged = scene.hasRules ? forgery(this.#world, this.#peer) : undefined
+    const message = forged === undefined ? make() : { ...put(forged.key), ...forged }
+    if (forged === undefined) scene.count(`changed page: ${what}`)
     traffic.sent(this.#peer, server, message)
     cluster.peer(server).frame(this.#peer, bytesOf(message))
   }

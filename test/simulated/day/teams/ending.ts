@@ -11,6 +11,7 @@ import { syncDoc } from '../../../../src/entry/yjs.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
 import type { World } from '../device.ts'
 import { tokensIn, type Work } from '../ledger.ts'
+import { tokensInOrders } from '../orders/events.ts'
 import type { Screen } from '../screen.ts'
 import { collections, entriesIn, spotOfKey, users } from './model.ts'
 import { newId, openText, teamsIn, write } from './steps.ts'
@@ -106,8 +107,11 @@ export function pressButtons(screen: Screen): void {
 }
 
 /** The token of each piece of work in the teams, as often as it counts. */
-export async function tokensInTeams({ ledger }: World, peer: Peer): Promise<readonly string[]> {
-  const tokens: string[] = []
+export async function tokensInTeams(
+  { scene, ledger }: World,
+  peer: Peer
+): Promise<readonly string[]> {
+  const tokens = scene.hasRules ? [...(await tokensInOrders(peer))] : []
   for (const team of new Set(ledger.all.flatMap(work => work.team ?? []))) {
     for (const name of collections)
       for (const { value } of (await entriesIn(peer, name, team).entries()).entries)

@@ -35,7 +35,7 @@ export interface Spot {
 export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
 export function spotOfList(list: string): Spot | undefined {
-  const [, collection, team] = /^(notes|plans|@team):((?:\w+\\:)?\w+)/.exec(list) ?? []
+  const [, collection, team] = /^(notes|plans|orders|@team):((?:\w+\\:)?\w+)/.exec(list) ?? []
   return team === undefined || collection === undefined
     ? undefined
     : { collection, team: team.replace('\\', '') }

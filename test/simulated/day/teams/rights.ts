@@ -108,7 +108,7 @@ export class Rights {
 
   /** A server has done what a user has asked for at `askedAtMs`. */
   served(user: string, deed: Deed, spot: Spot, askedAtMs: number, what: string): void {
-    const held = this.#rolesSince(spot.team, user, askedAtMs - graceMs)
+    const held = this.rolesSince(spot.team, user, askedAtMs - graceMs)
     this.#scene.count(`team rights checked: ${deed}`)
     if (held.some(role => allows(role, user, deed, spot))) return
     const isForged = held.some(role => allows(role, user, deed, { ...spot, author: user }))
@@ -132,7 +132,7 @@ export class Rights {
   }
 
   /** A founder is an admin until the list has a row for her. */
-  #rolesSince(team: string, user: string, sinceMs: number): readonly (Role | undefined)[] {
+  rolesSince(team: string, user: string, sinceMs: number): readonly (Role | undefined)[] {
     const periods = [{ fromMs: -Infinity, row: undefined }, ...this.#periodsOf(team, user)]
     const first = isFounder(team, user) ? 'admin' : undefined
     return periods
@@ -178,7 +178,11 @@ const isFounder = (team: string, user: string): boolean => team.startsWith(hashO
 function allows(role: Role | undefined, user: string, deed: Deed, spot: Spot): boolean {
   if (role === undefined) return false
   if (deed === 'manage') return role === 'admin'
-  const ofRole: Readonly<Record<string, string>> = { ...rules.roles[role], '@team': 'read' }
+  const ofRole: Readonly<Record<string, string>> = {
+    ...rules.roles[role],
+    '@team': 'read',
+    orders: 'write'
+  }
   const access = ofRole[spot.collection]
   if (deed === 'read') return access !== undefined
   return access === 'write' || (access === 'own' && spot.author === user)

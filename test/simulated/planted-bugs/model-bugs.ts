@@ -1,0 +1,43 @@
+/** Planted bugs for the checks of the model's rules in the day in the life. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const bugs: readonly PlantedBug[] = [
+  {
+    name: 'restated-field-is-no-change',
+    breaks: "a limited role dates a closed field later, and undoes another's offline edit of it",
+    file: 'bindings/model/judge.ts',
+    find: 'statedFields(write.peerId).find(isClosed)',
+    replace: 'statedFields(write.peerId).slice(0, 0).find(isClosed)',
+    check: 'LET-IN'
+  },
+  {
+    name: 'lagging-server-judges-alone',
+    breaks: "a server that lags takes the edits of others for the writer's, and refuses her",
+    file: 'protocol/requests/checked-puts.ts',
+    find: 'serving === next && owners.length === 1 && owners[0] === routing.self',
+    replace: 'serving === next',
+    check: 'TURNED-AWAY'
+  },
+  {
+    name: 'upgrade-counts-against-the-role',
+    breaks: "an old tab's edit is refused for the field that upgrade fills in",
+    file: 'bindings/model/judge.ts',
+    find: "changed.length === 0 ? undefined : effect.original('after')",
+    replace: "changed.length >= 0 ? undefined : effect.original('after')",
+    check: 'TURNED-AWAY'
+  },
+  {
+    name: 'limited-role-inherits-the-spare-copy',
+    breaks: 'after a restore, an edit is only on a device whose role may not write it',
+    file: 'store/outbox/delivered-writes.ts',
+    find: 'receipt.isSpareCopy && isChecked &&',
+    replace: 'false && isChecked &&',
+    foundBy: 'simulated/scenarios/checked-restore.test.ts'
+  }
+]
+
+export const modelBugs: readonly PlantedBug[] = bugs.map(bug => ({
+  ...bug,
+  day: true,
+  model: true
+}))
