@@ -230,7 +230,9 @@ function writes(tab: Tab): Careful {
     // The write is lost if the page is closed before the engine has it.
     tab.headStart.end()
     const release =
-      tab.direct === undefined ? tab.sync.hold('saving', scopes ?? scopesOf(scope)) : undefined
+      tab.direct === undefined
+        ? tab.sync.hold('saving', scopes ?? scopesOf(scope))
+        : tab.sync.holdOnceFollowing(() => scopes ?? scopesOf(scope))
     try {
       return await writing
     } catch (error) {
@@ -241,7 +243,7 @@ function writes(tab: Tab): Careful {
         failed(scope)
       throw error
     } finally {
-      release?.()
+      release()
     }
   }
   return {

@@ -15,12 +15,15 @@ export class FollowedSync {
    * The scopes of this tab's open writes, and of its failures that the leader has not noted yet.
    */
   readonly #own = { saving: new Counts<string>(), refused: new Counts<string>() }
+  /** The open writes that this tab has begun as the leader. Each starts to count when it is called. */
+  readonly #begunAsLeader = new Set<() => void>()
   #told: { readonly rest: SyncState; readonly states: ReadonlyMap<string, SyncState> } | undefined
 
   /**
    * Follows one leader, until the signal aborts. What it has told stays until the next one tells.
    */
   follow(calls: OpenCalls, signal: AbortSignal): Promise<void> {
+    for (const count of this.#begunAsLeader) count()
     const states = new Map<string, SyncState>()
     const tell = async (news: SyncNews): Promise<void> => {
       for (const [name, state] of news.states) {
@@ -46,6 +49,17 @@ export class FollowedSync {
     }
     count(1)
     return () => count(-1)
+  }
+
+  /** A leader that is frozen in the middle of a write wakes up as a follower, and repeats it. */
+  holdOnceFollowing(scopes: () => readonly string[]): () => void {
+    let release: (() => void) | undefined
+    const count = (): void => void (release ??= this.hold('saving', scopes()))
+    this.#begunAsLeader.add(count)
+    return () => {
+      this.#begunAsLeader.delete(count)
+      release?.()
+    }
   }
 
   /**

@@ -35,6 +35,10 @@ test('a file that a restore has lost is sent again, though its grant comes back 
   expect((await runDay(9_400_258)).problems).toEqual([])
 })
 
+test('a leading tab that is frozen in two writes says "saving" until both are taken', async () => {
+  expect((await runDay(10_000_009)).problems).toEqual([])
+})
+
 test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
   expect(first.problems).toEqual([])
