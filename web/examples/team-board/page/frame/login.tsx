@@ -11,6 +11,8 @@ import { ask } from '../state/session.ts'
 
 export function Login({ hasEnded, onLogin }: { hasEnded: boolean; onLogin: () => Promise<void> }) {
   const logIn = async (user: string): Promise<void> => {
+    // A sign-out may still be under way, and its `logOut` would end the new login.
+    await onLogin()
     await ask('PUT', `login/${user}`)
     setProblem(undefined)
     await onLogin()
