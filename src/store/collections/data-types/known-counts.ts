@@ -173,8 +173,11 @@ export class KnownCounts {
     this.#byPath.set(place.path, counter)
     if (isRead(how)) return this.#read.set(name, counter)
     this.#removed.set(name, counter)
-    const created = this.#created.take(name)
-    if (created !== undefined && created.place.path !== place.path && isRecent(created.atMs, nowMs))
+    const created = this.#created.get(name)
+    // Ada deletes an expense. Another one that she has just added may have an equal share.
+    if (created === undefined || (how === 'delete' && created.place.id !== place.id)) return
+    this.#created.take(name)
+    if (created.place.path !== place.path && isRecent(created.atMs, nowMs))
       created.site.amend(exchange(created, counter))
   }
 }

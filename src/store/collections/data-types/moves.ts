@@ -28,6 +28,7 @@ export interface Site {
 /** Where a node is. */
 export interface Place {
   readonly list: string
+  readonly id: string
   /** The entry, and the names that lead to the node. */
   readonly path: string
   /** Those names alone. */
@@ -58,7 +59,7 @@ export interface Amendment {
 
 export function topOf({ list, id }: Site): Place {
   const path = JSON.stringify([list, id])
-  return { list, path, names: [], key: id, field: '', keyEdits: [], home: '' }
+  return { list, id, path, names: [], key: id, field: '', keyEdits: [], home: '' }
 }
 
 export function below(place: Place, name: string, node: DotNode): Place {
