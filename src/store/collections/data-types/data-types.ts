@@ -19,10 +19,12 @@ import {
   latest,
   leafOf,
   jsonOf,
+  namesIn,
   parsed,
   sumOf,
   withChildren
 } from './dot-store.ts'
+import { renewed } from './edited-key.ts'
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../../api/data-types.ts'
 import { issuesOf } from './schema.ts'
@@ -322,32 +324,6 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
   }
 }
 
-/** An entry of a map in which this edit has changed something. */
-export function editedKey(entry: DotNode, edit: Edit): DotNode {
-  return { ...renewed(withoutSnapshots(entry), edit), values: [editOfEntry(entry, edit)] }
-}
-
-/**
- * Gives the registers of a map entry a new dot with their old time, also those that only a newer
- * client knows. A page of commit 817c4ac needs that to keep them through a concurrent removal of
- * the entry. An upgrade's value stays too, so that the copy is known for its own.
- */
-function renewed(node: DotNode, edit: Edit): DotNode {
-  const fields = namesIn(node, '.').map(
-    name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const
-  )
-  const { values } = childOf(node, '=')
-  const stored = latest(values)
-  if (stored === undefined) return withChildren(node, fields)
-  const upgraded = values.filter(
-    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === stored[2]
-  )
-  return withChildren(node, [
-    ...fields,
-    ['=', leafOf(...upgraded, [edit.actor, edit.counter, stored[2], stored[3]])]
-  ])
-}
-
 /**
  * An entry exists while it has a dot of its own. What an upgrade added to a removed one does not
  * count.
@@ -359,10 +335,6 @@ function entryOf(map: DotNode, name: string): DotNode {
 
 function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
   return leafOf([dot.actor, dot.counter, timeMs, json])
-}
-
-function namesIn(node: DotNode, kind: string): readonly string[] {
-  return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
 }
 
 function mustFit(

@@ -266,3 +266,7 @@ function malformed(): never {
       'Read it as bytes, or delete it.'
   )
 }
+
+export function namesIn(node: DotNode, kind: string): readonly string[] {
+  return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
+}

@@ -10,7 +10,7 @@ import { movingMsMax } from '../../../core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
 import { withActorsListed } from './carried-counts.ts'
-import { editedKey } from './data-types.ts'
+import { editedKey } from './edited-key.ts'
 import { childOf, emptyNode, isEntry, withChildren, type DotStore } from './dot-store.ts'
 import { edited, trial } from './edit.ts'
 

@@ -7,7 +7,7 @@ import { RecentMap } from '../../../core/containers/recent-map.ts'
 import { knownCountersMax, unknownFieldsBytesMax } from '../../../core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../../api/data-types.ts'
 import { moved } from './carried-counts.ts'
-import { editedKey } from './data-types.ts'
+import { editedKey } from './edited-key.ts'
 import {
   childOf,
   emptyNode,
