@@ -8,7 +8,7 @@ export * from './nodejs.ts'
 import type { AnyServerOptions } from '../bindings/server/rules.ts'
 import { startServerOn } from '../bindings/server/start-server.ts'
 import type { AppServer, ServerOptions } from '../bindings/server/types.ts'
-import type { TeamRules } from '../bindings/teams/rules.ts'
+import type { AppRules } from '../bindings/teams/rules.ts'
 import type { ServeUsersOptions, UserServer } from '../bindings/users/types.ts'
 import { serveUsersOn } from '../bindings/users/user-server.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
@@ -39,7 +39,7 @@ export type {
  *
  * @example const started = await startServer({ cluster: 'shop', data: 'data', login: () => ({ user: 'ada', grants: [] }) })
  */
-export function startServer<Extra = void, const Rules extends TeamRules | undefined = undefined>(
+export function startServer<Extra = void, const Rules extends AppRules | undefined = undefined>(
   options: ServerOptions<Extra, Rules>
 ): Promise<AppServer<Extra, Rules>> {
   const host = { authorityOf, issueTicket, connectedUser, namesUnder, openStore: openAppStore }

@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-import type { TeamRules } from '../bindings/teams/rules.ts'
+import type { AppRules } from '../bindings/teams/rules.ts'
 import { serveTeamsOn } from '../bindings/teams/team-server.ts'
 import type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
 import type { Peer } from '../store/api/peer.ts'
@@ -18,7 +18,7 @@ export type { ServeTeamsOptions, TeamServer, TeamSummary } from '../bindings/tea
  *
  * @example const served = serveTeams(peer, rules, { renew: async user => console.log(user) })
  */
-export function serveTeams<Rules extends TeamRules>(
+export function serveTeams<Rules extends AppRules>(
   peer: Peer,
   rules: Rules,
   options: ServeTeamsOptions

@@ -21,7 +21,13 @@ export { authorOf, ownId, userGroup } from '../bindings/teams/ids.ts'
 export { teamsOf, type TeamSession } from '../bindings/teams/page.ts'
 export type { TeamRefusal } from '../bindings/teams/refusals.ts'
 export { defineTeams } from '../bindings/teams/rules.ts'
-export type { RoleOf, RoleRules, TeamCollectionOf, TeamRules } from '../bindings/teams/rules.ts'
+export type {
+  AppRules,
+  RoleOf,
+  RoleRules,
+  TeamCollectionOf,
+  TeamRules
+} from '../bindings/teams/rules.ts'
 export type {
   EarlyTeamOf,
   Invitation,

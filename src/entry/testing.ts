@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 import type { ActionDefinitions } from '../bindings/actions/definition.ts'
-import type { TeamRules } from '../bindings/teams/rules.ts'
+import type { AppRules } from '../bindings/teams/rules.ts'
 import { testAppOn, type TestApp, type TestAppOptions } from '../bindings/teams/test-app.ts'
 import { testCluster } from '../platforms/testing/test-cluster.ts'
 import { namesUnder } from '../store/operations/stored-names.ts'
@@ -22,7 +22,7 @@ export {
  * @example const started = await testApp({ model })
  */
 export function testApp<
-  const Rules extends TeamRules,
+  const Rules extends AppRules,
   Definitions extends ActionDefinitions = ActionDefinitions
 >(options: TestAppOptions<Rules, Definitions>): Promise<TestApp<Rules, Definitions>> {
   return testAppOn({ namesUnder, testCluster }, options)

@@ -3,7 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { TicketGrant, TicketLimits } from '../../store/api/access.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { checkedRules, declaredRules, type TeamRules } from '../teams/rules.ts'
+import { checkedRules, declaredRules, type AppRules } from '../teams/rules.ts'
 import { HiddenValueError } from './hidden-values.ts'
 
 /**
@@ -52,7 +52,7 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
    * is that of `startServer` or `serveTeams`, and the grants are theirs.
    * @default none
    */
-  readonly model?: TeamRules | undefined
+  readonly model?: AppRules | undefined
   /**
    * Other sites whose pages may send requests, with their visitors' cookies, such as
    * `'https://app.example'`.

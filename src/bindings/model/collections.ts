@@ -4,7 +4,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { listOf, userGroup } from '../teams/ids.ts'
-import { checkedRules, type TeamRules } from '../teams/rules.ts'
+import { checkedRules, type AppRules } from '../teams/rules.ts'
 import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
 import { optionsOf } from './entry-check.ts'
 import type { Asking, ModelCollections } from './types.ts'
@@ -20,7 +20,7 @@ const groupsMax = 1024
  *
  * @example const { jobs: ofOffice } = collectionsOf(peer, model).team('office')
  */
-export function collectionsOf<Rules extends TeamRules & { readonly collections: object }>(
+export function collectionsOf<Rules extends AppRules & { readonly collections: object }>(
   peer: Peer,
   model: Rules
 ): ModelCollections<Rules> {

@@ -10,7 +10,7 @@ import {
   checkedRules,
   entriesOf,
   type CheckedRules,
-  type TeamRules
+  type AppRules
 } from '../teams/rules.ts'
 import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
 import { openModel } from './collections.ts'
@@ -98,7 +98,7 @@ export function defineModel<
     public: granted(ofAll),
     itemsMax: declared.itemsMax,
     space: declared.space
-  } as TeamRules)
+  } as AppRules)
   const ofTeams = [...collections.values()].filter(({ scope }) => scope === 'team')
   const value: CheckedRules = {
     ...rules,

@@ -10,13 +10,13 @@ import { sessionHandlerOn, type SessionHandler, type Signer } from '../session/h
 import { filesPath, sessionPath } from '../session/mesh-paths.ts'
 import type { NamesUnder } from '../teams/erasing.ts'
 import { listOf } from '../teams/ids.ts'
-import type { TeamRules } from '../teams/rules.ts'
+import type { AppRules } from '../teams/rules.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { UserServer } from '../users/types.ts'
 import { serveUsersOn } from '../users/user-server.ts'
 import type { ServerOptions } from './types.ts'
 
-export type AnyServerOptions = ServerOptions<unknown, TeamRules | undefined>
+export type AnyServerOptions = ServerOptions<unknown, AppRules | undefined>
 
 /** What the rules need of their platform. */
 export interface RulesHost extends Signer {

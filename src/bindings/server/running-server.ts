@@ -6,7 +6,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { checkWrites } from '../../store/operations/write-check.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
-import type { TeamRules } from '../teams/rules.ts'
+import type { AppRules } from '../teams/rules.ts'
 import { NodeServers } from './node-servers.ts'
 import { Routes } from './routes.ts'
 import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
@@ -31,7 +31,7 @@ export interface Store {
 const actionsEndMs = 20_000
 
 export class RunningServer {
-  readonly app: AppServer<unknown, TeamRules | undefined>
+  readonly app: AppServer<unknown, AppRules | undefined>
   readonly #host: RulesHost
   readonly #store: Store
   readonly #servers: NodeServers

@@ -9,17 +9,17 @@ import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
 import type { HttpLogin, Nobody } from '../http/options.ts'
 import type { SessionHandlerOptions } from '../session/handler.ts'
-import type { TeamRules } from '../teams/rules.ts'
+import type { AppRules } from '../teams/rules.ts'
 import type { TeamServer } from '../teams/types.ts'
 import type { ServeUsersOptions, UserServer } from '../users/types.ts'
 
 type Shared = 'login' | 'origins' | 'onError'
 type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants'] | undefined }
 /** An app without the option `model` or `teams` has none. */
-type TeamsOf<Rules> = Rules extends TeamRules ? TeamServer<Rules> : undefined
+type TeamsOf<Rules> = Rules extends AppRules ? TeamServer<Rules> : undefined
 
 /** The options of `startServer`. */
-export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined = undefined> {
+export interface ServerOptions<Extra = void, Rules extends AppRules | undefined = undefined> {
   /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
   readonly cluster: string
   /** The folder for the store, the key and the uploads. It is made if it is missing. */
@@ -99,7 +99,7 @@ export interface ServerOptions<Extra = void, Rules extends TeamRules | undefined
 }
 
 /** The back end of an app. Its functions need no `this`. */
-export interface AppServer<Extra = void, Rules extends TeamRules | undefined = undefined> {
+export interface AppServer<Extra = void, Rules extends AppRules | undefined = undefined> {
   /** Reads and writes all data of the app, as in `peer.collection(...)`. */
   readonly peer: Peer
   /** Has `list`, `copy`, `delete` and `deleteGroup` for the files of the app. */

@@ -16,7 +16,7 @@ import { generationOf, newTeamId, userGroup } from './ids.ts'
 import { checkedInput, type Input } from './inputs.ts'
 import { proofOf } from './invitations.ts'
 import { errorOf, errorOfReason } from './refusals.ts'
-import { checkedRules, type CheckedRules, type TeamRules } from './rules.ts'
+import { checkedRules, type CheckedRules, type AppRules } from './rules.ts'
 import { aboutId, actionName, membersIn, teamListOf } from './stored.ts'
 import {
   canInTeam,
@@ -35,7 +35,7 @@ export interface TeamSession {
   readonly user: string
 }
 
-const opened = new WeakMap<Peer, WeakMap<TeamRules, Map<string, Teams>>>()
+const opened = new WeakMap<Peer, WeakMap<AppRules, Map<string, Teams>>>()
 
 /**
  * Returns the teams of a session's user. Each call with the same session and rules returns the same
@@ -43,12 +43,12 @@ const opened = new WeakMap<Peer, WeakMap<TeamRules, Map<string, Teams>>>()
  *
  * @example const own = teamsOf(session, rules)
  */
-export function teamsOf<Rules extends TeamRules>(session: TeamSession, rules: Rules): Teams<Rules> {
+export function teamsOf<Rules extends AppRules>(session: TeamSession, rules: Rules): Teams<Rules> {
   const { peer, user } = Object(session) as Partial<TeamSession>
   if (typeof peer?.collection !== 'function' || user === undefined)
     throw new StoreError('ERR_OPTIONS', 'teamsOf needs a session, or { peer, user }.')
   const checked = checkedRules(rules)
-  const ofPeer = opened.get(peer) ?? new WeakMap<TeamRules, Map<string, Teams>>()
+  const ofPeer = opened.get(peer) ?? new WeakMap<AppRules, Map<string, Teams>>()
   const ofRules = ofPeer.get(rules) ?? new Map<string, Teams>()
   const teams = ofRules.get(user) ?? new PageTeams(peer, user, checked)
   opened.set(peer, ofPeer.set(rules, ofRules.set(user, teams)))

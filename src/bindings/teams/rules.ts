@@ -9,11 +9,8 @@ import type { Access } from './access.ts'
 import { teamLimits } from './limits.ts'
 import { errorOf } from './refusals.ts'
 
-/**
- * The access of one role to each collection. With `members: 'manage'` it is an admin's role. Only
- * `defineModel` takes an object, with the limits of a role.
- */
-export type RoleRules = Readonly<Record<string, Access | 'manage' | object>>
+/** The access of one role to each collection. With `members: 'manage'` it is an admin's role. */
+export type RoleRules = Readonly<Record<string, Access | 'manage'>>
 
 /** Who may do what in an app. A collection that it does not name is closed. */
 export interface TeamRules {
@@ -23,22 +20,34 @@ export interface TeamRules {
    */
   readonly roles?: Readonly<Record<string, RoleRules>> | undefined
   /** Collections in which each user has the group `userGroup(user)` alone. @default none */
-  readonly private?: Readonly<Record<string, 'read' | 'write' | object>> | undefined
+  readonly private?: Readonly<Record<string, 'read' | 'write'>> | undefined
   /** Collections that are open to all who are logged in. @default none */
-  readonly public?: Readonly<Record<string, Access | object>> | undefined
+  readonly public?: Readonly<Record<string, Access>> | undefined
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number | undefined
   /** Bounds on the bytes of each team and user, and on founding. @default nothing is counted */
   readonly space?: SpaceBounds | undefined
 }
 
-type RolesOf<Rules extends TeamRules> = NonNullable<Rules['roles']>
+/** The result of `defineTeams` or of `defineModel`. Only a model has objects, with limits. */
+export interface AppRules extends Omit<TeamRules, 'roles' | 'private' | 'public'> {
+  /** The roles in a team, by name. */
+  readonly roles?: Readonly<Record<string, Rights<Access | 'manage'>>> | undefined
+  /** Collections in which each user has a group of her own. */
+  readonly private?: Rights<'read' | 'write'> | undefined
+  /** Collections that are open to all who are logged in. */
+  readonly public?: Rights<Access> | undefined
+}
+
+type Rights<Plain> = Readonly<Record<string, Plain | object>>
+
+type RolesOf<Rules extends AppRules> = NonNullable<Rules['roles']>
 
 /** The names of the roles. */
-export type RoleOf<Rules extends TeamRules> = keyof RolesOf<Rules> & string
+export type RoleOf<Rules extends AppRules> = keyof RolesOf<Rules> & string
 
 /** The names of a team's collections. */
-export type TeamCollectionOf<Rules extends TeamRules> = Exclude<
+export type TeamCollectionOf<Rules extends AppRules> = Exclude<
   { [Role in keyof RolesOf<Rules>]: keyof RolesOf<Rules>[Role] & string }[keyof RolesOf<Rules>],
   'members'
 >
@@ -65,7 +74,7 @@ export const checkedKey: unique symbol = Symbol.for('dynamesh.model')
 
 const accesses: readonly Access[] = ['read', 'own', 'write']
 const noAccess: Accesses = new Map()
-const checked = new WeakMap<TeamRules, CheckedRules>()
+const checked = new WeakMap<AppRules, CheckedRules>()
 
 /**
  * Checks an app's rules, and returns them. In TypeScript, the calls then know the names of its roles
@@ -78,7 +87,7 @@ export function defineTeams<const Rules extends TeamRules>(rules: Rules): Rules 
   return rules
 }
 
-export function checkedRules(rules: TeamRules): CheckedRules {
+export function checkedRules(rules: AppRules): CheckedRules {
   const ofModel = Reflect.get(Object(rules), checkedKey) as CheckedRules | undefined
   const known = ofModel ?? checked.get(rules) ?? check(rules)
   checked.set(rules, known)
@@ -86,8 +95,8 @@ export function checkedRules(rules: TeamRules): CheckedRules {
 }
 
 /** The option `model` or `teams` of a back end. Throws `ERR_OPTIONS` if it is not valid. */
-export function declaredRules(reader: OptionReader): TeamRules | undefined {
-  const [model, teams] = ['model', 'teams'].map(name => reader.get(name) as TeamRules | undefined)
+export function declaredRules(reader: OptionReader): AppRules | undefined {
+  const [model, teams] = ['model', 'teams'].map(name => reader.get(name) as AppRules | undefined)
   if (model !== undefined && (teams !== undefined || !(checkedKey in Object(model))))
     reader.problem(
       'ERR_OPTIONS',
@@ -97,7 +106,7 @@ export function declaredRules(reader: OptionReader): TeamRules | undefined {
   return model ?? teams
 }
 
-function check(rules: TeamRules): CheckedRules {
+function check(rules: AppRules): CheckedRules {
   const options = ['roles', 'private', 'public', 'itemsMax', 'space']
   const reader = new OptionReader('teams', rules, options)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)

@@ -4,7 +4,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import { teamsActionName } from '../../support/action-keys.ts'
 import { userGroup } from './ids.ts'
-import type { CheckedRules } from './rules.ts'
+import type { AppRules, CheckedRules } from './rules.ts'
 import type { TeamMember, TeamSummary } from './types.ts'
 
 /** Of two values of a row, the higher version counts. So a late write undoes no later change. */
@@ -101,7 +101,7 @@ export function generationIn(rows: readonly Entry<TeamRow>[]): number {
 export function membersIn(
   { adminRoles }: CheckedRules,
   rows: readonly Entry<MemberRow>[]
-): readonly TeamMember[] {
+): readonly TeamMember<AppRules>[] {
   const members = rows.flatMap(({ value: { user, role } }) =>
     user === undefined || role === undefined ? [] : [{ user, role }]
   )

@@ -22,13 +22,13 @@ import { Memberships } from './memberships.ts'
 import { errorOf } from './refusals.ts'
 import { settleRestoredLinks } from './restored-links.ts'
 import type { Change } from './roster.ts'
-import { checkedRules, mustBeRole, type TeamRules } from './rules.ts'
+import { checkedRules, mustBeRole, type AppRules } from './rules.ts'
 import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
 import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 
 /** What `startServer` and `serveUsers` need beside the public calls. */
-export interface InnerTeamServer extends TeamServer {
+export interface InnerTeamServer extends TeamServer<AppRules> {
   readonly memberships: Memberships
   readonly enforcement: Enforcement
   /**
@@ -46,7 +46,7 @@ export interface InnerTeamServer extends TeamServer {
 export function serveTeamsOn(
   namesUnder: NamesUnder,
   peer: Peer,
-  declared: TeamRules,
+  declared: AppRules,
   options: ServeTeamsOptions
 ): InnerTeamServer {
   const rules = checkedRules(declared)

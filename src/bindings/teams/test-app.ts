@@ -10,12 +10,12 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions } from '../actions/types.ts'
 import type { NamesUnder } from './erasing.ts'
 import { teamsOf } from './page.ts'
-import { declaredRules, type TeamRules } from './rules.ts'
+import { declaredRules, type AppRules, type TeamRules } from './rules.ts'
 import { serveTeamsOn } from './team-server.ts'
 import type { Teams, TeamServer } from './types.ts'
 
 /** Options of `testApp`, as `startServer` takes them. */
-export interface TestAppOptions<Rules extends TeamRules, Definitions extends ActionDefinitions> {
+export interface TestAppOptions<Rules extends AppRules, Definitions extends ActionDefinitions> {
   /** The result of `defineModel`. */
   readonly model?: Rules | undefined
   /** In place of `model`, the result of `defineTeams`. */
@@ -27,7 +27,7 @@ export interface TestAppOptions<Rules extends TeamRules, Definitions extends Act
 }
 
 /** One device of a user. `useTeams` takes it in place of a session. */
-export interface TestUser<Rules extends TeamRules, Definitions extends ActionDefinitions> {
+export interface TestUser<Rules extends AppRules, Definitions extends ActionDefinitions> {
   /** The user's name. */
   readonly user: string
   /** The device's peer. `cutNetwork(true)` takes it offline. */
@@ -40,7 +40,7 @@ export interface TestUser<Rules extends TeamRules, Definitions extends ActionDef
 
 /** The back end of an app, inside a test. */
 export interface TestApp<
-  Rules extends TeamRules = TeamRules,
+  Rules extends AppRules = TeamRules,
   Definitions extends ActionDefinitions = ActionDefinitions
 > {
   /** The back end's peer, which reads and writes everything. */
@@ -71,7 +71,7 @@ interface Cluster {
   stop(): Promise<void>
 }
 
-export async function testAppOn<Rules extends TeamRules, Definitions extends ActionDefinitions>(
+export async function testAppOn<Rules extends AppRules, Definitions extends ActionDefinitions>(
   { namesUnder, testCluster }: { namesUnder: NamesUnder; testCluster: () => Promise<Cluster> },
   options: TestAppOptions<Rules, Definitions>
 ): Promise<TestApp<Rules, Definitions>> {

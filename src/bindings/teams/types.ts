@@ -7,10 +7,10 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import type { PrivateCollections, PublicCollections, TeamCollections } from '../model/types.ts'
 import type { Space, SpaceState } from '../space/types.ts'
 import type { Verb } from './access.ts'
-import type { RoleOf, TeamCollectionOf, TeamRules } from './rules.ts'
+import type { RoleOf, TeamCollectionOf, AppRules, TeamRules } from './rules.ts'
 
 /** A team of a user, as plain JSON. */
-export interface TeamInfo<Rules extends TeamRules = TeamRules> {
+export interface TeamInfo<Rules extends AppRules = TeamRules> {
   /** Names the team's group of each collection, as in `expenses.in(team.id)`. It is no secret. */
   readonly id: string
   /** Any text. Two teams may have the same name. */
@@ -20,7 +20,7 @@ export interface TeamInfo<Rules extends TeamRules = TeamRules> {
 }
 
 /** A member of a team. */
-export interface TeamMember<Rules extends TeamRules = TeamRules> {
+export interface TeamMember<Rules extends AppRules = TeamRules> {
   /** The user, as your `login` names them. */
   readonly user: string
   /** The member's role. */
@@ -30,7 +30,7 @@ export interface TeamMember<Rules extends TeamRules = TeamRules> {
 }
 
 /** A team in the list of all teams. */
-export interface TeamSummary<Rules extends TeamRules = TeamRules> {
+export interface TeamSummary<Rules extends AppRules = TeamRules> {
   /** Any text. */
   readonly name: string
   /** In the order of joining. A deleted team has none, and leaves the list after 30 days. */
@@ -38,7 +38,7 @@ export interface TeamSummary<Rules extends TeamRules = TeamRules> {
 }
 
 /** An invitation that has not been withdrawn. It has no secret, and all members see it. */
-export interface Invitation<Rules extends TeamRules = TeamRules> {
+export interface Invitation<Rules extends AppRules = TeamRules> {
   /** The id that `withdraw` takes. */
   readonly id: string
   /** The role that its guests get. */
@@ -64,7 +64,7 @@ export interface InviteOptions {
 }
 
 /** The members of a team, and its open invitations. */
-export interface MembersState<Rules extends TeamRules = TeamRules> {
+export interface MembersState<Rules extends AppRules = TeamRules> {
   /** In the order of the users' names. */
   readonly members: readonly TeamMember<Rules>[]
   /** The oldest first. */
@@ -79,7 +79,7 @@ export interface MembersState<Rules extends TeamRules = TeamRules> {
  * One of the user's teams. Its changes are actions: offline they wait, also through a reload. Each
  * call resolves when the server has made the change, and rejects if it has refused.
  */
-export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rules> {
+export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules> {
   /** True while only this device knows the team. Its lists have nothing but what was put here. */
   readonly isNew: boolean
   /**
@@ -167,13 +167,13 @@ export interface Team<Rules extends TeamRules = TeamRules> extends TeamInfo<Rule
 }
 
 /** A team with the collections that a model gives it, such as `team.jobs`. */
-export type TeamOf<Rules extends TeamRules> = Team<Rules> & TeamCollections<Rules>
+export type TeamOf<Rules extends AppRules> = Team<Rules> & TeamCollections<Rules>
 
 /** A team that a server has rendered. It has its collections once the session is open. */
-export type EarlyTeamOf<Rules extends TeamRules> = Team<Rules> & Partial<TeamCollections<Rules>>
+export type EarlyTeamOf<Rules extends AppRules> = Team<Rules> & Partial<TeamCollections<Rules>>
 
 /** The collections of a model that belong to no team. The rules of `defineTeams` give none. */
-export interface OwnCollections<Rules extends TeamRules = TeamRules> {
+export interface OwnCollections<Rules extends AppRules = TeamRules> {
   /** The user's private collections, such as `mine.drafts`. */
   readonly mine: PrivateCollections<Rules>
   /** The public collections, such as `everyone.prices`. */
@@ -181,7 +181,7 @@ export interface OwnCollections<Rules extends TeamRules = TeamRules> {
 }
 
 /** The teams of a user. */
-export interface TeamsState<Rules extends TeamRules = TeamRules, Each = TeamOf<Rules>> {
+export interface TeamsState<Rules extends AppRules = TeamRules, Each = TeamOf<Rules>> {
   /** In the order in which the user has joined them. A team that has not changed stays the same object. */
   readonly teams: readonly Each[]
   /** False until the first read. Show "loading" then, not "no teams". */
@@ -193,7 +193,7 @@ export interface TeamsState<Rules extends TeamRules = TeamRules, Each = TeamOf<R
 }
 
 /** What a user can do without a team. */
-export interface TeamCalls<Rules extends TeamRules = TeamRules> {
+export interface TeamCalls<Rules extends AppRules = TeamRules> {
   /**
    * Founds a team, also offline, with the user as its admin. Resolves to its id as soon as the device
    * has stored that, and the page can then fill the team's lists. Fails with `ERR_LIST_FULL` if the
@@ -226,7 +226,7 @@ export interface TeamCalls<Rules extends TeamRules = TeamRules> {
 }
 
 /** What `teamsOf` returns. */
-export interface Teams<Rules extends TeamRules = TeamRules>
+export interface Teams<Rules extends AppRules = TeamRules>
   extends TeamCalls<Rules>, OwnCollections<Rules> {
   /**
    * Returns a live value of the user's teams.
@@ -258,7 +258,7 @@ export interface ServeTeamsOptions {
  * The teams of an app, in its back end. A change needs no admin, but keeps the bounds and the last
  * admin. If a change rejects with a `retryable` error, call it again.
  */
-export interface TeamServer<Rules extends TeamRules = TeamRules> {
+export interface TeamServer<Rules extends AppRules = TeamRules> {
   /** The actions by which pages change teams. With your own `serveActions`, add them to yours. */
   readonly actions: ActionDefinitions
   /**

@@ -7,14 +7,14 @@ import type { Asking, TeamCollections } from '../model/types.ts'
 import { editsOn, type EditParts } from '../rendered/edits.ts'
 import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
 import { listOf } from './ids.ts'
-import type { TeamRules } from './rules.ts'
+import type { AppRules } from './rules.ts'
 import { partsOfTeam } from './team.ts'
 import type { Team } from './types.ts'
 
 type Calls = 'put' | 'update' | 'delete' | 'can'
 
 /** `put`, `update`, `delete` and `can` of each collection of a team that has a data type. */
-export type TeamEdits<Rules extends TeamRules, All = TeamCollections<Rules>> = {
+export type TeamEdits<Rules extends AppRules, All = TeamCollections<Rules>> = {
   readonly [Name in keyof All]: Pick<All[Name], Calls & keyof All[Name]>
 }
 
@@ -27,7 +27,7 @@ type Rows = Readonly<Record<string, Rendered | undefined>>
  *
  * @example const { jobs } = useTeamEdits(useTeams(session, model).teams[0]!)
  */
-export function useTeamEdits<Rules extends TeamRules>(
+export function useTeamEdits<Rules extends AppRules>(
   team: Team<Rules>,
   initial?: { readonly [Name in keyof TeamCollections<Rules>]?: Rendered | undefined } | null
 ): TeamEdits<Rules> {

@@ -6,7 +6,7 @@ import { useLive } from '../react/use-live.ts'
 import { unknownSpace } from '../space/page.ts'
 import type { SpaceState } from '../space/types.ts'
 import { teamsOf, type TeamSession } from './page.ts'
-import { checkedRules, type TeamRules } from './rules.ts'
+import { checkedRules, type AppRules, type TeamRules } from './rules.ts'
 import { canOutsideTeams, questionOf, teamOf, type TeamParts } from './team.ts'
 import type {
   EarlyTeamOf,
@@ -19,7 +19,7 @@ import type {
 } from './types.ts'
 
 /** Options of `useTeams`. */
-export interface UseTeamsOptions<Rules extends TeamRules = TeamRules> {
+export interface UseTeamsOptions<Rules extends AppRules = TeamRules> {
   /**
    * The user, and the result of `teamsOf` in the back end, for a page that a server renders. They are
    * shown until the device knows its own.
@@ -41,7 +41,7 @@ const noSession = async (): Promise<never> => {
  *
  * @example const { teams: all, found, join } = useTeams(session, rules)
  */
-export function useTeams<Rules extends TeamRules>(
+export function useTeams<Rules extends AppRules>(
   session: TeamSession | undefined,
   rules: Rules
 ): TeamsState<Rules> & TeamCalls<Rules> & Partial<OwnCollections<Rules>>
@@ -51,17 +51,27 @@ export function useTeams<Rules extends TeamRules>(
  *
  * @example const { teams: first } = useTeams(session, rules, { initial: { user: 'ada', teams: [] } })
  */
+export function useTeams<Rules extends AppRules & { readonly collections: object }>(
+  session: TeamSession | undefined,
+  model: Rules,
+  options?: UseTeamsOptions<Rules>
+): TeamsState<Rules, EarlyTeamOf<Rules>> & TeamCalls<Rules> & Partial<OwnCollections<Rules>>
+/**
+ * The same for the rules of `defineTeams`, whose teams have no collections.
+ *
+ * @example const { isKnown } = useTeams(session, rules, { initial: undefined })
+ */
 export function useTeams<Rules extends TeamRules>(
   session: TeamSession | undefined,
   rules: Rules,
   options?: UseTeamsOptions<Rules>
-): TeamsState<Rules, EarlyTeamOf<Rules>> & TeamCalls<Rules> & Partial<OwnCollections<Rules>>
-export function useTeams<Rules extends TeamRules>(
+): TeamsState<Rules> & TeamCalls<Rules>
+export function useTeams<Rules extends AppRules>(
   session: TeamSession | undefined,
   rules: Rules,
   { initial }: UseTeamsOptions<Rules> = {}
 ): TeamsState & TeamCalls & Partial<OwnCollections> {
-  const teams = session && teamsOf<TeamRules>(session, rules)
+  const teams = session && teamsOf(session, rules as TeamRules)
   // Another user may have logged in since the page was rendered.
   const own = session === undefined || session.user === initial?.user ? initial : undefined
   const early = useMemo(
@@ -80,7 +90,7 @@ export function useTeams<Rules extends TeamRules>(
  *
  * @example const { members, invitations } = useMembers(team)
  */
-export function useMembers<Rules extends TeamRules>(
+export function useMembers<Rules extends AppRules>(
   team: Team<Rules> | undefined
 ): MembersState<Rules> {
   return useLive<MembersState<Rules>>(team?.members(), noMembers)
@@ -98,7 +108,7 @@ export function useSpace(owner: { space(): Live<SpaceState> } | undefined): Spac
 
 /** A session opens before it knows its teams. The calls of the rendered teams work from then on. */
 function beforeKnown(
-  rules: TeamRules,
+  rules: AppRules,
   initial: UseTeamsOptions['initial'],
   opened: TeamParts | undefined
 ): TeamsState & TeamCalls {

@@ -3,7 +3,7 @@
  * `(peer, board) => peer.collection('cards', { of: card }).in(board)` is called with a stand-in for
  * the peer, which notes what it is asked for, and can neither read nor write.
  */
-import { checkedRules, type CheckedRules, type TeamRules } from '../../bindings/teams/rules.ts'
+import { checkedRules, type CheckedRules, type AppRules } from '../../bindings/teams/rules.ts'
 import { anyText, isOptions, type Declaration } from './declarations.ts'
 
 export function openedIn(exports: object): readonly Declaration[] {
@@ -17,7 +17,7 @@ export function rulesIn(exports: object): CheckedRules | undefined {
   for (const section of ['roles', 'private', 'public'])
     for (const value of Object.values(exports))
       try {
-        if (section in Object(value)) return checkedRules(value as TeamRules)
+        if (section in Object(value)) return checkedRules(value as AppRules)
       } catch {
         // It is something else that has such a field.
       }
