@@ -13,6 +13,6 @@ test('a ticket with a field of a later format is refused as that, and one that i
   const parse = (bytes: Uint8Array) => () =>
     parseTicketText(ticketText({ ticket: bytes, contextKey: undefined }))
   expect(parse(ticket)().ticket).toEqual(ticket)
-  expect(parse(concatBytes(ticket, Uint8Array.of(9 << 3, 1)))).toThrow(/later format/)
+  expect(parse(concatBytes(ticket, Uint8Array.of(15 << 3, 1)))).toThrow(/later format/)
   expect(parse(ticket.subarray(0, 20))).toThrow(/cut short/)
 })
