@@ -225,8 +225,10 @@ function isDurable(outcome: PutOutcome): boolean {
 function withoutRequestId(error: unknown): unknown {
   if (!isStoreError(error) || error.details['requestId'] === undefined) return error
   const fate = error.outcome === 'none' ? 'was not stored' : 'may be stored, whole or not at all'
+  const { reason } = error.details
   return new StoreError(error.code, `The batch ${fate}: see the cause.`, {
     outcome: error.outcome,
+    details: reason === undefined ? {} : { reason },
     cause: error
   })
 }
@@ -240,9 +242,11 @@ function abortedLate(signal: AbortSignal | undefined): StoreError {
 }
 
 function stoppedAfter(written: number, cause: StoreError): StoreError {
+  const { reason } = cause.details
+  const details = { written, ...(reason !== undefined && { reason }) }
   return new StoreError(
     cause.code,
     `A write of this batch has failed: see the cause. ${written} others were made, and stay.`,
-    { outcome: written > 0 ? 'indeterminate' : cause.outcome, details: { written }, cause }
+    { outcome: written > 0 ? 'indeterminate' : cause.outcome, details, cause }
   )
 }
