@@ -34,8 +34,8 @@ import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
 
 const ticketKey = metaKey('ticket')
-/** The pauses before a retry, and the longest sleep. */
-const ticketMs = { retry: 500, retryMax: 30_000, sleep: 86_400_000 } as const
+/** The pauses before a retry, the longest sleep, and the time until the servers know a ticket. */
+const ticketMs = { retry: 500, retryMax: 30_000, sleep: 86_400_000, spreading: 3000 } as const
 
 /** Without a ticket, a device refuses nothing by itself. */
 const everything = { prefix: new Uint8Array(), read: true, write: true }
@@ -82,6 +82,7 @@ export class TicketHolder {
   #listener: Listener | undefined
   #fetching: Promise<StoreError | undefined> | undefined
   #doubtedAtMs = Number.NEGATIVE_INFINITY
+  #labelsChangedAtMs = Number.NEGATIVE_INFINITY
   /** Tickets that were issued until then no longer count. */
   #cutOffMs = -1
   /** When the last cutoff led to a fetch, or will. */
@@ -214,6 +215,11 @@ export class TicketHolder {
   get isChecked(): boolean {
     const terms = this.held?.terms
     return terms?.role === 'client' && hasLabels(terms.grants)
+  }
+
+  /** True while a server may still judge a write by the role that an earlier ticket has named. */
+  get hasNewLabels(): boolean {
+    return this.#platform.clock.monotonicMs() - this.#labelsChangedAtMs < ticketMs.spreading
   }
 
   /** Refuses what the owners would refuse, also offline. */
@@ -380,6 +386,8 @@ export class TicketHolder {
     )
       return
     const before = this.readGrants
+    if (this.held !== undefined && labelsOf(held) !== labelsOf(this.held))
+      this.#labelsChangedAtMs = this.#platform.clock.monotonicMs()
     this.held = held
     this.changes += 1
     const readsLess = !keepsReading(before, this.readGrants)
@@ -462,4 +470,8 @@ export class TicketHolder {
       }
     )
   }
+}
+
+function labelsOf({ terms }: HeldTicket): string {
+  return terms.grants.flatMap(({ label }) => (label === undefined ? [] : [textOf(label)])).join(' ')
 }

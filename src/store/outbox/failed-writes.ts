@@ -36,8 +36,9 @@ export class FailedWrites {
       entry.isAcceptedAndWaiting ||
       this.#steps.isEnding() ||
       this.#entries.builtOn(entry).length > 0
+    const isByEarlierTicket = outcome?.status === 'forbidden' || outcome?.status === 'rejected'
     if (outcome?.status === 'deferred') this.#tellOfDeferral(outcome)
-    else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
+    else if (isOwnersAnswer && !isByEarlierTicket && !isReliedOn)
       return this.#withdraw(entry, outcome)
     else if (isOwnersAnswer)
       this.#parts.options.logger.warn(

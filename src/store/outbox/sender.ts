@@ -430,6 +430,10 @@ export class Sender {
     // The ticket here has the grant, so the owners have probably judged by an earlier one. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
+    // After a restore, Ben's write may need Ada's, which her device is sending again too.
+    const isResend = entry.state.stage === 'waiting' && entry.state.isResend
+    if (reason === 'rejected')
+      return isResend ? failures < forbiddenTriesMax : this.#parts.tickets?.hasNewLabels === true
     if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
     // side by side, so the addition may have overtaken the delete that makes room for it.

@@ -39,6 +39,10 @@ test('a leading tab that is frozen in two writes says "saving" until both are ta
   expect((await runDay(10_000_009)).problems).toEqual([])
 })
 
+test('a write that overtakes the ticket with its new role is sent again', async () => {
+  expect((await runDay(10_001_024)).problems).toEqual([])
+})
+
 test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
   expect(first.problems).toEqual([])

@@ -100,6 +100,7 @@ async function play(world: World): Promise<void> {
   }
   scene.isEnding = true
   await endDay(world)
+  world.referee.dayEnds()
 }
 
 /** After a while somebody logs in to a device that has no login: its owner, or a guest. */

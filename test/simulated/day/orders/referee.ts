@@ -29,6 +29,8 @@ export interface Edit {
 
 interface Request {
   readonly id: string
+  /** The same for each attempt of a write. */
+  readonly write: string
   readonly tokens: readonly string[]
   /** The edits of that order which no server had when the request left. */
   readonly missing: readonly Edit[]
@@ -36,6 +38,8 @@ interface Request {
 
 /** A server that is cut off learns of a new role this much later. */
 const roleLagMs = 15_000
+/** A write that leaves so soon after a ticket may overtake it. */
+const ticketLagMs = 1000
 
 export class Referee {
   /** The newest version of the app that is out. */
@@ -50,6 +54,10 @@ export class Referee {
   readonly #edits: Edit[] = []
   readonly #forbidden: string[] = []
   readonly #requests = new Map<string, Request>()
+  /** When each peer has last sent its ticket. */
+  readonly #ticketsAtMs = new Map<string, number>()
+  /** Refusals by an earlier ticket. The device must send such a write again. */
+  readonly #toRepeat = new Map<string, string>()
 
   constructor(scene: Scene, ledger: Ledger, rights: Rights) {
     this.#scene = scene
@@ -81,13 +89,16 @@ export class Referee {
   }
 
   sent(from: PeerId, to: PeerId, message: Message): void {
+    if (message.type === 'tickets') this.#ticketsAtMs.set(from, this.#scene.nowMs)
     if (message.type === 'forward-put') {
+      const write = message.request
+      this.#toRepeat.delete(write)
       const id = orderIdOf(message.key)
       const edits = this.#edits.filter(edit => edit.id === id)
       if (id === undefined || edits.every(({ peer }) => peer !== from)) return
       const tokens = message.value === undefined ? [] : tokensIn(message.value)
       const missing = edits.filter(({ work }) => this.#ledger.isAtRisk(work))
-      this.#requests.set(`${from} ${to} ${message.id}`, { id, tokens, missing })
+      this.#requests.set(`${from} ${to} ${message.id}`, { id, write, tokens, missing })
     }
     if (message.type !== 'put-result') return
     const request = this.#requests.get(`${to} ${from} ${message.id}`)
@@ -103,6 +114,10 @@ export class Referee {
     this.#scene.found('TURNED-AWAY', `a page refuses ${work.token} (${kind}, ${role}): ${reason}`)
   }
 
+  dayEnds(): void {
+    for (const finding of this.#toRepeat.values()) this.#scene.found('TURNED-AWAY', finding)
+  }
+
   #refused(peer: string, request: Request, reason: string): void {
     const { id, tokens, missing } = request
     const own = missing.filter(
@@ -112,14 +127,20 @@ export class Referee {
     const what = own.map(({ work, kind, role }) => `${work.token} (${kind}, ${role})`).join(' ')
     this.#scene.note('', `a server refuses ${what} of ${id}: ${reason}`)
     const cause = this.#causeOf(peer, own, request)
+    const finding = `a server refuses ${what} of ${id}: ${reason}`
     if (cause !== undefined) this.#scene.count(cause)
-    else this.#scene.found('TURNED-AWAY', `a server refuses ${what} of ${id}: ${reason}`)
+    else if (this.#scene.nowMs - (this.#ticketsAtMs.get(peer) ?? -Infinity) < ticketLagMs)
+      this.#toRepeat.set(request.write, finding)
+    else this.#scene.found('TURNED-AWAY', finding)
   }
 
   /** Why the rules may forbid at the server what they have allowed in the page. */
   #causeOf(peer: string, own: readonly Edit[], request: Request): string | undefined {
     const [first] = own
-    if (first === undefined) return undefined
+    if (first === undefined)
+      return this.#ledger.restoredAtMs < 0
+        ? undefined
+        : "excused: a spare copy whose edits have come back in another's value"
     const held = this.#rights.rolesSince(
       team,
       first.work.account.user,
