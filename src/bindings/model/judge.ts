@@ -143,7 +143,7 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
     return ask(before, after)
   }
   const objection = againstEdit()
-  // Offline, Ben deletes an entry and undoes that. Both steps arrive as one write.
+  // Offline, Ben deletes an entry and undoes that. A page of 0.5.0 sends both steps as one write.
   const isPutBack = (): boolean =>
     effect !== undefined &&
     isSameData(before, after) &&

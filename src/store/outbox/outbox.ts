@@ -333,9 +333,12 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   #replacedBy(entry: OutboxEntry): readonly OutboxEntry[] {
     if (entry.batch > 0 && entry.value === undefined) return []
+    // A server with a check would take a delete and an add for an edit, which the role may lack.
+    const keepsDelete = entry.value !== undefined && this.#parts.tickets?.isChecked === true
     return this.entries
       .of(entry.name)
       .filter(other => other.stage === 'waiting' && other.isReplaceable)
+      .filter(other => !keepsDelete || entry.isOfInbox || other.value !== undefined)
       .filter(other => !other.mayBeStoredElsewhere && entry.hasSeen(other))
       .filter(other => !entry.isOfInbox || this.actions.mayReplace(other, entry))
   }

@@ -14,6 +14,7 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
+import { until } from '../../setup/until.ts'
 import { outcomeOf } from './plumbers.ts'
 
 const first = { notes: text(), labels: text() }
@@ -37,7 +38,8 @@ const model = defineModel({
     scores: { ...highest, schema: z.number().min(0, 'Low.') },
     blobs: { codec: json(), merge: 'last-write-wins' },
     links: { of: text(), schema: z.string().refine(link => new URL(link).protocol === 'https:') },
-    nothing: { of: text(), schema: failing }
+    nothing: { of: text(), schema: failing },
+    votes: { of: text() }
   },
   public: {
     boxes: { add: ['notes'], edit: ['parts'] },
@@ -45,7 +47,8 @@ const model = defineModel({
     scores: 'write',
     blobs: 'write',
     links: 'write',
-    nothing: 'write'
+    nothing: 'write',
+    votes: { add: true, delete: true }
   }
 })
 
@@ -120,4 +123,23 @@ test('a rule or a schema that fails allows nothing, and stops no render', async 
     cause: { message: expect.stringContaining('refinements has thrown') }
   })
   expect(await outcomeOf(nothing.put('1', ''))).toBe('The value does not fit its schema.')
+})
+
+test('a role that only adds and deletes may do both offline, and still may not edit', async () => {
+  const { peer, votes } = await start()
+  await votes.put('ben', 'pizza')
+  await votes.get('ben')
+  peer.cutNetwork(true)
+  await votes.delete('ben')
+  await votes.put('ben', 'curry')
+  peer.cutNetwork(false)
+  await until(async () => (await peer.outbox()).every(({ state }) => state === 'refused'))
+  expect(peer.refused().snapshot()).toEqual([])
+  const unchecked = peer.collection('votes', { of: text() })
+  for (const edit of [
+    () => unchecked.put('ben', 'soup'),
+    () => unchecked.update('ben', () => 'soup')
+  ])
+    expect(await outcomeOf(edit())).toBe('You may not change this entry.')
+  expect((await votes.get('ben')).value).toBe('curry')
 })
