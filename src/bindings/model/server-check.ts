@@ -22,6 +22,7 @@ const rejected = (reason: string | undefined): Verdict | undefined =>
   reason === undefined ? undefined : { status: 'rejected', reason }
 const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
 const behind = deferred("The server's model is older than the app's.")
+const roleChanges = deferred('Your role is being changed.')
 const mustRead = deferred('The server has yet to ask the other servers.')
 
 /**
@@ -115,9 +116,13 @@ function verdictOnEntry(
   const novelty = noveltyOf(write)
   if (novelty !== undefined) return tooNew(checked, novelty)
   const { user = '' } = holderOf(grants)
-  let reason = misfitOf(write)
-  for (const { role, limits } of limited) reason ??= breachOf(write, limits, { user, role })
-  return rejected(reason)
+  const misfit = misfitOf(write)
+  if (misfit !== undefined) return rejected(misfit)
+  const breaches = limited.flatMap(
+    ({ role, limits }) => breachOf(write, limits, { user, role }) ?? []
+  )
+  // Her role is changing, and only one of the two allows this. Her next ticket says which she has.
+  return breaches.length > 0 && breaches.length < roles.length ? roleChanges : rejected(breaches[0])
 }
 
 /**

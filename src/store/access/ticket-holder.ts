@@ -7,6 +7,7 @@
  * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
  * gets. `ticket-choice.ts` decides the other cases.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -386,7 +387,7 @@ export class TicketHolder {
     )
       return
     const before = this.readGrants
-    if (this.held !== undefined && labelsOf(held) !== labelsOf(this.held))
+    if (this.held !== undefined && changesLabel(this.held.terms, held.terms))
       this.#labelsChangedAtMs = this.#platform.clock.monotonicMs()
     this.held = held
     this.changes += 1
@@ -472,6 +473,10 @@ export class TicketHolder {
   }
 }
 
-function labelsOf({ terms }: HeldTicket): string {
-  return terms.grants.flatMap(({ label }) => (label === undefined ? [] : [textOf(label)])).join(' ')
+/** A team that the user has joined does not count, because an earlier ticket grants nothing there. */
+function changesLabel(before: TicketTerms, after: TicketTerms): boolean {
+  const labelled = ({ grants }: TicketTerms): readonly (readonly [string, string])[] =>
+    grants.flatMap(({ prefix, label }) => (label ? [[toMapKey(prefix), toMapKey(label)]] : []))
+  const earlier = new Map(labelled(before))
+  return labelled(after).some(([prefix, label]) => (earlier.get(prefix) ?? label) !== label)
 }

@@ -28,6 +28,8 @@ export class FailedWrites {
   /** An attempt has failed for a reason that may pass. The entry usually waits for the next one. */
   postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
     if (!this.#entries.contains(entry) || entry.stage !== 'waiting') return
+    // The last verdict comes within seconds, and a caller should hear it.
+    if (outcome?.status === 'rejected') return
     // While only its own callers rely on a write, they learn of a full or broken server as they
     // would without an outbox.
     const isOwnersAnswer =
@@ -36,9 +38,8 @@ export class FailedWrites {
       entry.isAcceptedAndWaiting ||
       this.#steps.isEnding() ||
       this.#entries.builtOn(entry).length > 0
-    const isByEarlierTicket = outcome?.status === 'forbidden' || outcome?.status === 'rejected'
     if (outcome?.status === 'deferred') this.#tellOfDeferral(outcome)
-    else if (isOwnersAnswer && !isByEarlierTicket && !isReliedOn)
+    else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
       return this.#withdraw(entry, outcome)
     else if (isOwnersAnswer)
       this.#parts.options.logger.warn(

@@ -29,8 +29,6 @@ export interface Edit {
 
 interface Request {
   readonly id: string
-  /** The same for each attempt of a write. */
-  readonly write: string
   readonly tokens: readonly string[]
   /** The edits of that order which no server had when the request left. */
   readonly missing: readonly Edit[]
@@ -57,7 +55,7 @@ export class Referee {
   /** When each peer has last sent its ticket. */
   readonly #ticketsAtMs = new Map<string, number>()
   /** Refusals by an earlier ticket. The device must send such a write again. */
-  readonly #toRepeat = new Map<string, string>()
+  readonly #toRepeat = new Set<Request & { readonly peer: string; readonly finding: string }>()
 
   constructor(scene: Scene, ledger: Ledger, rights: Rights) {
     this.#scene = scene
@@ -91,14 +89,16 @@ export class Referee {
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'tickets') this.#ticketsAtMs.set(from, this.#scene.nowMs)
     if (message.type === 'forward-put') {
-      const write = message.request
-      this.#toRepeat.delete(write)
       const id = orderIdOf(message.key)
       const edits = this.#edits.filter(edit => edit.id === id)
       if (id === undefined || edits.every(({ peer }) => peer !== from)) return
       const tokens = message.value === undefined ? [] : tokensIn(message.value)
+      // A later edit may have replaced the write, and then has its tokens.
+      for (const open of this.#toRepeat)
+        if (open.peer === from && open.id === id && open.tokens.every(one => tokens.includes(one)))
+          this.#toRepeat.delete(open)
       const missing = edits.filter(({ work }) => this.#ledger.isAtRisk(work))
-      this.#requests.set(`${from} ${to} ${message.id}`, { id, write, tokens, missing })
+      this.#requests.set(`${from} ${to} ${message.id}`, { id, tokens, missing })
     }
     if (message.type !== 'put-result') return
     const request = this.#requests.get(`${to} ${from} ${message.id}`)
@@ -115,7 +115,7 @@ export class Referee {
   }
 
   dayEnds(): void {
-    for (const finding of this.#toRepeat.values()) this.#scene.found('TURNED-AWAY', finding)
+    for (const { finding } of this.#toRepeat) this.#scene.found('TURNED-AWAY', finding)
   }
 
   #refused(peer: string, request: Request, reason: string): void {
@@ -130,7 +130,7 @@ export class Referee {
     const finding = `a server refuses ${what} of ${id}: ${reason}`
     if (cause !== undefined) this.#scene.count(cause)
     else if (this.#scene.nowMs - (this.#ticketsAtMs.get(peer) ?? -Infinity) < ticketLagMs)
-      this.#toRepeat.set(request.write, finding)
+      this.#toRepeat.add({ ...request, peer, finding })
     else this.#scene.found('TURNED-AWAY', finding)
   }
 
