@@ -27,13 +27,13 @@ const jobsOf = (peer: Peer, of = job) => peer.collection('jobs', { of }).in('fir
 const edit = (peer: Peer, id: string, changed: Partial<Job>, options = {}) =>
   jobsOf(peer).update(id, old => ({ ...(old ?? boiler), ...changed }), options)
 
-const deviceOf = (user: string, role: string, server: Peer, rules = model) =>
+const deviceOf = (user: string, role: string, server: Peer, rules = model, before = role) =>
   startPeer({
     ...shared,
     listen: [],
     join: [addressOf(server)],
     ticket: ({ peerId }) => {
-      const grants = grantsFor(checkedRules(rules), user, undefined, [['firm', role, role]])
+      const grants = grantsFor(checkedRules(rules), user, undefined, [['firm', role, before]])
       return today.issueTicket(key, { cluster, peerId, grants })
     }
   })
@@ -82,6 +82,19 @@ test('a server without the model, or with an earlier revision, lets a write wait
   expect(await unknownStatus()).toBe("The server's model is older than the app's.")
   checkWrites(server, judgeOf(checkedRules(modelOf(2))))
   expect(await unknownStatus()).toMatch(/^The field status/)
+})
+
+test('while a role is being changed, a write that only one of the two allows waits', async () => {
+  const [server] = await serversOf(1)
+  checkWrites(server, judgeOf(checkedRules(model)))
+  await jobsOf(server).put('1', boiler)
+  const ben = await deviceOf('ben', 'technician', server, model, 'dispatcher')
+  expect(await errorOf(() => edit(ben, '1', { notes: 'tap' }, { w: 2 }))).toMatchObject({
+    code: 'ERR_DEFERRED',
+    details: { reason: 'Your role is being changed.' }
+  })
+  expect(await outcomeOf(edit(ben, '1', { hours: 3 }))).toBe('You may not change the field hours.')
+  expect((await jobsOf(server).get('1')).value).toEqual(boiler)
 })
 
 test('a server of 0.5.0 takes no page of an app with a model, and both sides name the cause', async () => {
