@@ -8,7 +8,7 @@ import { useTeamEdits, useTeams } from 'dynamesh/teams/react'
 import { testApp } from 'dynamesh/testing'
 import { renderToString } from 'react-dom/server'
 import { afterAll, expect, test } from 'vitest'
-import { model } from './expense-model.js'
+import { model } from './expense-model.mjs'
 import { Teams } from './teams-page.jsx'
 
 const app = await testApp({ model })

@@ -51,7 +51,7 @@ async function printed<Exports>(name: string): Promise<Exports> {
 }
 
 test('startServer gives a user the grants of the rules', async () => {
-  const { model } = await printed<{ model: TeamRules }>('expense-model.js')
+  const { model } = await printed<{ model: TeamRules }>('expense-model.mjs')
   const data = join(await temporaryFolder(), 'data')
   const login = () => ({ user: 'ada' })
   const mesh = await startServer({ cluster: 'expenses', data, startAnew: true, login, model })
