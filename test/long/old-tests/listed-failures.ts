@@ -30,6 +30,75 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       ],
       kind: 'inside',
       reason: 'It constructs the private class `PageSession`.'
+    },
+    {
+      file: 'test/nodejs/teams/life.test.ts',
+      titles: ['invitations > a removed member needs a new link, and one who has left does not'],
+      kind: 'corrected',
+      reason: 'It expects a removed member to be told that an open invitation has expired.'
+    },
+    {
+      file: 'test/nodejs/teams/mishaps.test.ts',
+      titles: ['a member who has left just before his removal needs a new link'],
+      kind: 'corrected',
+      reason: 'It expects a removed member to be told that an open invitation has expired.'
+    },
+    {
+      file: 'test/unit/bindings/step-record.test.ts',
+      titles: ['bytes that are too many fail at once'],
+      kind: 'corrected',
+      reason: 'It expects a step to fail for a result that the repeated run does not use.'
+    },
+    {
+      file: 'test/simulated/bindings/teams.test.ts',
+      titles: ['after a restore, a user logs in to a full server, and has her teams'],
+      kind: 'corrected',
+      reason: 'It expects that a full server cannot end a right to found teams.'
+    },
+    {
+      file: 'test/nodejs/store/bad-peers.test.ts',
+      titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
+      kind: 'inside',
+      reason: 'It expects 3 as the newest wire version.'
+    },
+    {
+      file: 'test/simulated/rules/traps.test.ts',
+      titles: ['a backlog leaves the inbox in a few writes, and only its refusal stays'],
+      kind: 'inside',
+      reason: 'It constructs the private class `Inbox`.'
+    },
+    {
+      file: 'test/nodejs/cli/console.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It imports the private function `declarationsIn`, which has moved.'
+    },
+    {
+      file: 'test/nodejs/teams/without-roles.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It imports the private function `rulesIn`, which has moved.'
+    },
+    {
+      file: 'test/unit/store/data-types/known-counts.test.ts',
+      titles: [
+        'a count of 1, and an increment that has then read nothing, make 2',
+        'a count of 1, and an increment that has then read an earlier delete, make 2',
+        'a count of 1, and an increment that has then read a later delete, make 1',
+        'an increment does not cancel one that the owners have not taken yet',
+        'an increment takes nothing from a counter that another list still has',
+        'a key that an update has not seen, and adds, makes 4',
+        'a key that an update has seen removed, and adds, makes 3',
+        'an undo that is repeated under its request id on two devices counts once',
+        'a put from an old copy counts once beside later counts that were deleted',
+        'a counter that is deleted and put with the same count for ever stays small',
+        'a counter that is deleted and put with another count for ever stays small',
+        'a put cancels the sum of retired actors too',
+        'a count that an upgrade has made stays where it is moved to, when the upgrade is made again',
+        'no merge can count an undo once if its page has read neither the entry nor a copy of it'
+      ],
+      kind: 'inside',
+      reason: 'It gives the private class `KnownCounts` no clock.'
     }
   ],
   a7f23a8: [

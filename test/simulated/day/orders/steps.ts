@@ -101,11 +101,7 @@ async function made(screen: Screen, edits: readonly Edit[], call: Promise<unknow
     const [first] = edits as [Edit]
     if (isStoreError(error) && error.code === 'ERR_REJECTED')
       if (officeOf(screen)?.role === first.role)
-        screen.page.device.world.referee.callRefused(
-          first,
-          // A batch has the error of its write as the cause.
-          isStoreError(error.cause) ? error.cause.message : error.message
-        )
+        screen.page.device.world.referee.callRefused(first, error.message)
     throw error
   }
   const kept = edits.filter(({ id, work }) => !isScrap(id) && work.isGivenUp !== true)
