@@ -28,6 +28,13 @@ export interface Contradiction {
 
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
+  '1176e24': [
+    {
+      change: 'The unexported type of `mesh.teams` also takes a model.',
+      advice: /Rules extends AppRules/,
+      excuses: { check: 'signatures', finding: /^(AppServer|ServerOptions)\b.*'TeamsOf\b/ }
+    }
+  ],
   '30c5d83': [
     { change: 'A user can delete their own files by default.', advice: /`mayDelete: 'nobody'`/ }
   ],
