@@ -10,6 +10,7 @@ import { assert, StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { majorityOf, Proposer } from '../agree/paxos.ts'
 import {
   factsOf,
@@ -138,6 +139,8 @@ export class ActionRun implements Attempt {
       await this.claims.giveUpRights(this.name, decision.claims)
       return this.#answer({ ...abandoned, changed: [] })
     }
+    // A mail must not name an invoice that a restored back end would decide anew.
+    await backedUp(parts.peer)
     history.applied = { decision, changed: await this.#apply(decision) }
     return this.#finish(history.applied)
   }
@@ -236,6 +239,8 @@ export class ActionRun implements Attempt {
     const { peer, signal } = this.parts
     const key = [answersList(this.sender.name), this.action.id] as const
     const options = { ...majorityOf(peer).write, signal }
+    // If the answer itself is lost, a restored back end finds all steps done, and gives it again.
+    await backedUp(peer)
     const { context } = await peer.put(key, null, anyJson.encode(answer), options)
     return { answer, context }
   }

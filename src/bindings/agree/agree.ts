@@ -9,6 +9,7 @@ import type { Json } from '../../store/api/json.ts'
 import type { KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { keyBytes, mustFit } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { realSurroundings, type Surroundings } from '../../support/surroundings.ts'
@@ -40,6 +41,8 @@ interface Proposal {
 
 /** The calls that wait for the next proposal, by peer and key. */
 const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
+/** The last change of each key that is not in the backup stream yet. */
+const unsavedChanges = new WeakMap<Peer, Map<string, Promise<void>>>()
 const codec = json<unknown>()
 /** More than the two ballots take. */
 const stateBytes = 128
@@ -96,7 +99,10 @@ export async function agreeIn<Value>(
     byKey.set(name, calls)
     void (async () => {
       const parts = { peer, surroundings, signal: new AbortController().signal }
-      while (calls.length > 0) await proposeFor(calls.splice(0), new Proposer(parts, bytes))
+      while (calls.length > 0)
+        await proposeFor(calls.splice(0), new Proposer(parts, bytes), hasChanged =>
+          valueBackedUp(peer, name, hasChanged)
+        )
       byKey.delete(name)
     })()
   }
@@ -106,7 +112,24 @@ export async function agreeIn<Value>(
   return outcome.value as Value
 }
 
-async function proposeFor(calls: readonly Call[], proposer: Proposer<unknown>): Promise<void> {
+/**
+ * No device has a copy of an invoice number, so a lost machine would give it again. A call that only
+ * reads waits for the change that it has read, and otherwise not at all.
+ */
+function valueBackedUp(peer: Peer, name: string, hasChanged: boolean): Promise<void> | undefined {
+  const saving = hasChanged ? backedUp(peer) : undefined
+  if (saving === undefined) return unsavedChanges.get(peer)?.get(name)
+  const byKey = unsavedChanges.get(peer) ?? new Map<string, Promise<void>>()
+  unsavedChanges.set(peer, byKey.set(name, saving))
+  void saving.then(() => byKey.get(name) === saving && byKey.delete(name))
+  return saving
+}
+
+async function proposeFor(
+  calls: readonly Call[],
+  proposer: Proposer<unknown>,
+  saved: (hasChanged: boolean) => Promise<void> | undefined
+): Promise<void> {
   const proposals: Proposal[] = []
   let outcomes: Outcomes = new Map()
   try {
@@ -118,11 +141,17 @@ async function proposeFor(calls: readonly Call[], proposer: Proposer<unknown>): 
       if (next.value !== old || earlier !== undefined) proposals.push({ ballot, outcomes })
       return next.value
     })
-    for (const [{ settle }, outcome] of outcomes) settle(outcome)
   } catch (cause) {
     const error = isStoreError(cause) ? withOutcome(cause, proposer.hasProposed) : cause
-    for (const { settle } of calls) settle({ error })
+    outcomes = new Map(calls.map(call => [call, { error }]))
   }
+  const tell = (): void => {
+    for (const [{ settle }, outcome] of outcomes) settle(outcome)
+  }
+  // The next proposal does not wait, so that many share one piece of the stream.
+  const saving = saved(proposals.length > 0)
+  if (saving === undefined) tell()
+  else void saving.then(tell)
 }
 
 /** The proposal that has gone into the value with this lineage, if any has. */

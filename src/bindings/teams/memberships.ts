@@ -6,6 +6,7 @@
 import { assert, StoreError } from '../../core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { restoredAtMs } from '../../support/restore-mark.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { realSurroundings } from '../../support/surroundings.ts'
@@ -283,8 +284,10 @@ export class Memberships {
       )
     const renew = (): Promise<void> => this.#renew(user)
     const isLoss = !isMember || (shown !== undefined && losesAccess(this.rules, shown, role))
+    // Once the team sees that she has gone, a restore from the stream must give her no ticket.
+    const saved = async (): Promise<void> => backedUp(this.peer)
     const steps = isLoss
-      ? [ofUser, renew, ofTeam]
+      ? [ofUser, renew, saved, ofTeam]
       : shown === role && !isNamed
         ? [ofUser]
         : [ofTeam, ofUser]

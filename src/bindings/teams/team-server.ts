@@ -2,6 +2,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { restoredAtMs } from '../../support/restore-mark.ts'
 import { endingWith } from '../../support/stopping.ts'
@@ -75,6 +76,7 @@ export function serveTeamsOn(
     mustBe.team(team)
     const outcome = await changeByBackEnd(memberships, team, change)
     if (outcome.refusal !== undefined) throw errorOf(outcome.refusal)
+    await backedUp(peer)
   }
 
   return {

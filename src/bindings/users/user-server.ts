@@ -1,6 +1,7 @@
 /** The calls that erase a user, and the order of their steps. */
 import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { endingWith } from '../../support/stopping.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
@@ -57,6 +58,8 @@ export function serveUsersOn(
       JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
     await peer.update(erasedKey(user), added, { ...read, ...write, signal })
     await sessions.renew(user)
+    // With the order and the lock in the stream, a restored back end erases her again.
+    await backedUp(peer)
     await pause(realSurroundings, lastWritesMs, signal)
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: eraseCovered })
