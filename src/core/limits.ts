@@ -152,6 +152,8 @@ export const actionStepMsMax = 60_000
 export const actionTurnsMax = 128
 /** Devices of one user among them. */
 export const actionTurnsOfUserMax = 4
+/** Background jobs and hooks that are listed as stuck. Further ones are tried again all the same. */
+export const stuckJobsMax = 1000
 /** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
 export const claimBytesMax = 1000
 /**

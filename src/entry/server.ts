@@ -17,6 +17,14 @@ import type { Peer } from '../store/api/peer.ts'
 import { connectedUser } from '../store/operations/connected-user.ts'
 import { namesUnder } from '../store/operations/stored-names.ts'
 
+export type { StartingJobs, StartJobOptions } from '../bindings/actions/job-starts.ts'
+export type {
+  BackgroundOptions,
+  JobDefinition,
+  Jobs,
+  JobTools,
+  RunningJob
+} from '../bindings/jobs/types.ts'
 export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
 export type { TeamServer } from '../bindings/teams/types.ts'
 export type {

@@ -14,6 +14,8 @@ export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at)
 export const answersGroup = 'answers'
 export const begunList = '@actions:begun'
 export const stuckList = '@actions:stuck'
+/** How the names of background jobs and hooks begin in that list. A user's `@` is escaped. */
+export const jobSenderPrefix = '@job:'
 /** While this key has a value, back ends begin nothing. The value says who has paused them. */
 export const pauseKey = '@actions:paused'
 export const pausedBy = { operator: 'operator', restore: 'restore' } as const

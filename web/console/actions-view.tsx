@@ -34,7 +34,7 @@ export function ActionsView({ reading }: { readonly reading: Reading<Readings['a
 }
 
 function StuckCard({ action }: { readonly action: Stuck }) {
-  const { id, name, user, stage, attempts, error, failedAt } = action
+  const { id, kind, name, user, stage, attempts, error, failedAt } = action
   const { overview, changed } = useDesk()
   const [isAsking, setAsking] = useState(false)
   const [refused, setRefused] = useState<Refused>()
@@ -46,7 +46,9 @@ function StuckCard({ action }: { readonly action: Stuck }) {
   return (
     <li class='panel card'>
       <h3>
-        <PlainText text={name} /> <span class='fine'>of</span> <PlainText text={user} />
+        {kind !== undefined && <span class='fine'>{kind} </span>}
+        <PlainText text={name} /> {user !== '' && <span class='fine'>of</span>}{' '}
+        <PlainText text={user} />
       </h3>
       <p class='fine'>
         Failed in {stage}, at attempt {attempts}, {timeText(failedAt)} ·{' '}
@@ -70,7 +72,7 @@ function StuckCard({ action }: { readonly action: Stuck }) {
       )}
       {isAsking && (
         <Confirm
-          title='Abandon this action?'
+          title={`Abandon this ${kind ?? 'action'}?`}
           verb='Abandon'
           onAnswer={agrees => (setAsking(false), agrees && void give('abandon'))}
         >

@@ -11,11 +11,12 @@ import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
 import { backedUp } from '../../support/backed-up.ts'
+import { writingAs } from '../../support/write-author.ts'
 import { majorityOf, Proposer } from '../agree/paxos.ts'
 import {
   factsOf,
-  inTime,
   recordExpiry,
+  runSteps,
   unknown,
   type Attempt,
   type History,
@@ -52,7 +53,6 @@ export interface RunOptions {
   readonly isNew: boolean
 }
 
-const lastStepMsMax = actionStepMsMax / 3
 /** The time of one `apply`, of its last step, and of the requests before and after it. */
 const runnerMsMax = 1.5 * actionStepMsMax
 const abandoned = refused(
@@ -203,22 +203,14 @@ export class ActionRun implements Attempt {
       results: history.results,
       report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
     })
-    const { begun, once, update, step } = steps
+    const { begun, once, update, step, startJob } = steps
     this.stage = 'apply'
     const definition = definitions.get(nameOf(decision))
     if (definition === undefined) throw unknown(nameOf(decision))
-    const applying = { ...factsOf(this), once, update, step }
-    try {
-      await inTime(
-        this.parts,
-        begun.around(() => definition.apply(decision.plan, applying))
-      )
-    } catch (error) {
-      begun.close(error)
-      // The minute may be over in the middle of a step, which the next run would begin again.
-      await inTime(this.parts, begun.settled(), lastStepMsMax).catch(() => undefined)
-      throw error
-    }
+    const applying = { ...factsOf(this), once, update, step, startJob }
+    await writingAs({ via: 'action', name: nameOf(decision), user: this.sender.user }, () =>
+      runSteps(this.parts, begun, () => definition.apply(decision.plan, applying))
+    )
     this.stage = 'store'
     return steps.changed
   }

@@ -3,6 +3,7 @@ import { StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import type { BegunCalls } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { Room } from './room.ts'
@@ -93,6 +94,24 @@ export async function inTime<Result>(
     cancel()
     signal.removeEventListener('abort', onStop)
   })
+}
+
+const lastStepMsMax = actionStepMsMax / 3
+
+/** Runs a function of the app in its time, and waits for the steps that it has begun. */
+export async function runSteps(
+  parts: ProposerParts,
+  begun: BegunCalls,
+  run: () => unknown
+): Promise<void> {
+  try {
+    await inTime(parts, begun.around(run))
+  } catch (error) {
+    begun.close(error)
+    // The minute may be over in the middle of a step, which the next run would begin again.
+    await inTime(parts, begun.settled(), lastStepMsMax).catch(() => undefined)
+    throw error
+  }
 }
 
 export function unknown(name: string): StoreError {

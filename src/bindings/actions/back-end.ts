@@ -19,6 +19,7 @@ import { pause, type Surroundings } from '../../support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { Sender } from './attempt.ts'
 import type { ActionDefinition } from './definition.ts'
+import { followList } from './follow-list.ts'
 import { inboxIn } from './inbox-value.ts'
 import { Room } from './room.ts'
 import { SenderQueue, type QueueParts } from './sender-queue.ts'
@@ -28,8 +29,6 @@ import { Turns } from './turns.ts'
 import type { ActionFailure, ActionServer, RefusalCode } from './types.ts'
 
 type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current'
-
-const followAgainMs = 5000
 
 export class BackEnd implements ActionServer {
   readonly #parts: QueueParts
@@ -180,27 +179,16 @@ export class BackEnd implements ActionServer {
   }
 
   /** `isLive` is false for what the list had before this back end caught up with it. */
-  async #follow(
+  #follow(
     list: string,
     took: (item: string, entry: RangeEntry, isLive: boolean) => void
   ): Promise<void> {
-    const { peer, surroundings, signal } = this.#parts
-    while (!signal.aborted) {
-      try {
-        for await (const { changes, reset, isCurrent } of peer.changes(list, { signal })) {
-          if (reset && list === stuckList) this.#parts.stuck.reset()
-          for (const entry of changes)
-            took(entry.itemText ?? '', entry, this.#currentLists.has(list))
-          if (isCurrent) this.#currentLists.add(list)
-          else this.#currentLists.delete(list)
-        }
-      } catch (error) {
-        if (peer.stopped().snapshot() === undefined)
-          this.#parts.failed({ stage: 'store', action: undefined, error })
-      }
-      this.#currentLists.delete(list)
-      await pause(surroundings, followAgainMs, signal)
-    }
+    return followList(this.#parts, list, ({ changes, reset, isCurrent }) => {
+      if (reset && list === stuckList) this.#parts.stuck.reset()
+      for (const entry of changes) took(entry.itemText ?? '', entry, this.#currentLists.has(list))
+      if (isCurrent) this.#currentLists.add(list)
+      else this.#currentLists.delete(list)
+    })
   }
 
   #tookInbox(name: string, entry: RangeEntry, isLive: boolean): void {

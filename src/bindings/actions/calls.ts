@@ -51,19 +51,20 @@ export function serveActions(
   options?: ServeOptions
 ): ActionServer {
   const reader = new OptionReader('serveActions', options, ['onError'])
-  const onError = reader.get('onError') ?? print
+  const onError = reader.get('onError') ?? printFailure
   if (typeof onError !== 'function') reader.problem('ERR_OPTIONS', 'onError must be a function')
   reader.finish()
   return new BackEnd(
     realSurroundings,
     peer,
     checkedDefinitions(definitions),
-    onError as typeof print
+    onError as typeof printFailure
   )
 }
 
-function print({ stage, action, error }: ActionFailure): void {
-  const subject = action === undefined ? 'actions' : `action ${JSON.stringify(action.name)}`
+export function printFailure({ stage, action, error }: ActionFailure): void {
+  const subject =
+    action === undefined ? 'actions' : `${action.kind ?? 'action'} ${JSON.stringify(action.name)}`
   // oxlint-disable-next-line no-console -- A failure that nobody is told of would stall a device unseen.
   console.error(`dynamesh: ${subject}: ${stage} has failed:`, error)
 }

@@ -3,6 +3,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../core/errors.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { kindOf } from '../../support/text.ts'
+import type { StartingJobs } from './job-starts.ts'
 
 /** Next.js loads the package several times, so an app's rules may refuse with another copy. */
 const refusalMark = /* @__PURE__ */ Symbol.for('dynamesh.refusal')
@@ -129,7 +130,7 @@ export interface ActionDefinition<
    */
   apply<Side extends object = Caller>(
     plan: NoInfer<Plan>,
-    applying: Given<Applying, 'step', Side>
+    applying: Given<Applying & StartingJobs, 'step' | 'startJob', Side>
   ): unknown
 }
 

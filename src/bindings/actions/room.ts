@@ -26,24 +26,27 @@ const absenceMs = { heard: 1500, unheard: 8000 } as const
 const name = 'back end'
 const ofOldRelease = ''
 
-export class Room {
+/** `More` is what a back end shows to the others beside its id. */
+export class Room<More extends object = object> {
   /** New at each start. */
   readonly id: string
   readonly #parts: ProposerParts
   readonly #own: Presence<Shown>
   readonly #absentSinceMs = new RecentMap<string, number>(visitorsMax)
+  #shown: Shown
   #visitors: Visitors<Shown> = []
   #present: ReadonlySet<string> = new Set()
   #heardSinceMs: number | undefined
 
-  constructor(parts: ProposerParts, onChange: () => void) {
+  constructor(parts: ProposerParts, onChange: () => void, room: string = actionsName) {
     const { peer, surroundings, signal } = parts
     this.#parts = parts
     this.id = toHex(surroundings.randomBytes(8))
-    this.#own = peer.presence(actionsName)
-    this.#own.set({ name, state: { id: this.id, isStopping: false } })
+    this.#own = peer.presence(room)
+    this.#shown = { id: this.id, isStopping: false }
+    this.show({})
     // A stay shows its own visitor at once. A second one shows only what the host has told.
-    const look = peer.presence<Shown>(actionsName)
+    const look = peer.presence<Shown>(room)
     const ends = [
       this.#own.subscribe(() => undefined),
       look.subscribe(visitors => {
@@ -54,9 +57,18 @@ export class Room {
     for (const end of ends) signal.addEventListener('abort', end)
   }
 
+  /** As the room's host has told, so it may lack this back end. */
+  get backEnds(): readonly (Shown & Partial<More>)[] {
+    return this.#visitors.flatMap(({ state }) => state ?? []) as (Shown & Partial<More>)[]
+  }
+
+  show(changed: More | Partial<Shown>): void {
+    this.#own.set({ name, state: (this.#shown = { ...this.#shown, ...changed }) })
+  }
+
   /** The others take this back end's share, and still wait for what it runs. */
   announceStop(): void {
-    this.#own.set({ name, state: { id: this.id, isStopping: true } })
+    this.show({ isStopping: true })
   }
 
   /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */

@@ -1,6 +1,7 @@
 /** The steps of one run of `apply`, and the records of those that have ended. */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { sha256 } from '../../core/bytes/hash.ts'
+import { Counts } from '../../core/containers/counts.ts'
 import { StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, stepBytesMax } from '../../core/limits.ts'
 import { stepKey } from '../../support/action-keys.ts'
@@ -8,6 +9,7 @@ import { textOf, utf8 } from '../../support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
+import { jobStarts, type StartingJobs } from './job-starts.ts'
 import { KeptResult } from './kept-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import type { StoredAnswer } from './stored.ts'
@@ -38,6 +40,7 @@ export class Steps {
   /** How often this run has updated each entry. */
   readonly #updates = new Map<string, number>()
   readonly #names = new Set<string>()
+  readonly #starts = new Counts<string>()
 
   constructor(parts: ProposerParts, options: StepsOptions) {
     this.#parts = parts
@@ -87,6 +90,21 @@ export class Steps {
       // It has the key of `once`, so an app can move to steps while actions are half done.
       const { requestId } = this.once(name)
       return (await this.#recorded(name, requestId, () => work({ requestId }))) as never
+    })
+
+  /** The input tells two starts apart, and not their order, which may differ in the next run. */
+  readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
+    this.begun.add(async () => {
+      const start = jobStarts.get(this.#parts.peer)
+      if (start === undefined)
+        throw new StoreError(
+          'ERR_USAGE',
+          'startJob needs startServer or testApp, with the option jobs.'
+        )
+      await start(name, input, options, content => {
+        this.#starts.add(content, 1)
+        return this.#optionsOf('job', content, this.#starts.get(content)).requestId
+      })
     })
 
   #optionsOf(...step: readonly unknown[]): ReturnType<Applying['once']> {

@@ -3,7 +3,7 @@
  * (`operator.ts`), tells their pages, and follows the operator's orders.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { answersList, stuckList } from '../../support/action-keys.ts'
+import { answersList, jobSenderPrefix, stuckList } from '../../support/action-keys.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { orderItem, orders, type StuckNote } from './operator.ts'
 import { readAnswers } from './read-answers.ts'
@@ -14,7 +14,7 @@ interface FailedRun {
   /** `sender:id` */
   readonly name: string
   readonly sender: { readonly name: string; readonly peerId: string }
-  readonly subject: Pick<StuckNote, 'id' | 'name' | 'user'>
+  readonly subject: Pick<StuckNote, 'id' | 'name' | 'user' | 'kind'>
   readonly attempts: number
 }
 
@@ -27,7 +27,11 @@ export class StuckActions {
   /** The items of the list: the notes on actions, and the orders. */
   readonly #items = new Set<string>()
 
-  constructor(parts: ProposerParts) {
+  readonly #isJobOver: ((name: string) => Promise<boolean>) | undefined
+
+  /** Background jobs and hooks are in the same list. They have no page, and get no answer. */
+  constructor(parts: ProposerParts, isJobOver?: (name: string) => Promise<boolean>) {
+    this.#isJobOver = isJobOver
     this.#parts = parts
   }
 
@@ -73,6 +77,7 @@ export class StuckActions {
     }
     this.#items.add(run.name)
     await peer.update([stuckList, run.name], () => anyJson.encode(note), { signal })
+    if (isJob(run.name)) return
     const forPage: StoredAnswer = { changed: [] }
     await peer.update(
       [answersList(run.sender.name), stuckNoteId(run.subject.id)],
@@ -88,7 +93,7 @@ export class StuckActions {
     const { peer, signal } = this.#parts
     const { sender, id } = split(action)
     const options = { ...majorityOf(peer).write, force: true, signal }
-    await peer.delete([answersList(sender), stuckNoteId(id)], null, options)
+    if (!isJob(action)) await peer.delete([answersList(sender), stuckNoteId(id)], null, options)
     for (const item of items) {
       await peer.delete([stuckList, item], null, options)
       this.#items.delete(item)
@@ -97,9 +102,14 @@ export class StuckActions {
 
   async #clearIfAnswered(action: string): Promise<void> {
     const { sender, id } = split(action)
-    if ((await readAnswers(this.#parts, sender, [id])).has(id)) await this.clear(action)
+    const isOver = isJob(action)
+      ? await this.#isJobOver?.(action)
+      : (await readAnswers(this.#parts, sender, [id])).has(id)
+    if (isOver === true) await this.clear(action)
   }
 }
+
+const isJob = (name: string): boolean => name.startsWith(jobSenderPrefix)
 
 function split(action: string): { readonly sender: string; readonly id: string } {
   const at = action.lastIndexOf(':')

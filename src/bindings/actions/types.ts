@@ -126,8 +126,8 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
 export interface ActionFailure {
   /** `'decide'` or `'apply'` if that function threw, and `'store'` for the back end's own calls. */
   readonly stage: 'decide' | 'apply' | 'store'
-  /** The action, if the failure is about one. */
-  readonly action: { readonly name: string; readonly user: string; readonly id: string } | undefined
+  /** The action, if the failure is about one. A background job or a hook has a `kind`. */
+  readonly action: Pick<StuckAction, 'name' | 'user' | 'id' | 'kind'> | undefined
   readonly error: unknown
 }
 
@@ -167,7 +167,9 @@ export interface StuckAction {
   readonly id: string
   /** The name of the action. */
   readonly name: string
-  /** Who has sent it. */
+  /** Is set for a background job, and for a hook, whose `name` is that of its collection. */
+  readonly kind?: 'job' | 'hook'
+  /** Who has sent it. It is empty for a job or a hook that no user has caused. */
   readonly user: string
   /** The device whose later actions wait. */
   readonly peerId: string

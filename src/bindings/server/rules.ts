@@ -6,6 +6,8 @@ import { segmentOf, unfolded } from '../files/reference.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
 import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
 import type { HttpLogin } from '../http/options.ts'
+import { startBackground, type Background } from '../jobs/background.ts'
+import { declaredIn } from '../jobs/declarations.ts'
 import { sessionHandlerOn, type SessionHandler, type Signer } from '../session/handler.ts'
 import { filesPath, sessionPath } from '../session/mesh-paths.ts'
 import type { NamesUnder } from '../teams/erasing.ts'
@@ -29,6 +31,7 @@ export interface Rules {
   readonly teams: InnerTeamServer | undefined
   readonly users: UserServer
   readonly actions: ActionServer | undefined
+  readonly background: Background
   readonly origins: readonly string[]
   readonly paths: { readonly sessions: string; readonly files: string }
 }
@@ -39,6 +42,7 @@ export function startRules(
   options: AnyServerOptions
 ): Rules {
   const { origins, onError, onErase, model, teams: declared = model } = options
+  const work = declaredIn(options)
   const paths = {
     sessions: options.session?.path ?? sessionPath,
     files: options.files?.path ?? filesPath
@@ -81,7 +85,8 @@ export function startRules(
     const own = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? own : { ...own, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    return { sessions, files, teams, users, actions, paths, origins: origins ?? [] }
+    const background = startBackground({ peer, teams, onError }, work)
+    return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
   } catch (error) {
     teams?.stop()
     users.stop()

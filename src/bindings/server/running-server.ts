@@ -76,6 +76,10 @@ export class RunningServer {
       get actions() {
         return rules().actions
       },
+      jobs: {
+        start: (...job) => rules().background.jobs.start(...job),
+        metrics: () => rules().background.jobs.metrics()
+      },
       handle: async (request, extra) => {
         const response = await handle(request, extra)
         this.#servers.findServerOf(request)
@@ -96,7 +100,7 @@ export class RunningServer {
 
   /** If the new rules are refused, the old ones go on. */
   replaceRules(options: AnyServerOptions): void {
-    const { actions, teams, users } = this.#rules
+    const { actions, background, teams, users } = this.#rules
     try {
       this.#rules = startRules(this.#host, this.#store, options)
     } finally {
@@ -104,9 +108,8 @@ export class RunningServer {
     }
     teams?.stop()
     users.stop()
-    this.#earlierActions = Promise.allSettled([this.#earlierActions, actions?.stop()]).then(
-      () => {}
-    )
+    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
+    this.#earlierActions = ending.then(() => {})
   }
 
   #state(): 'ok' | 'unhealthy' | 'stopping' | 'stopped' {
@@ -117,7 +120,8 @@ export class RunningServer {
   /** Devices stay connected while the actions end, so that they get the answers. */
   async #stop(): Promise<void> {
     const ended = new AbortController()
-    const ending = Promise.allSettled([this.#earlierActions, this.#rules.actions?.stop()])
+    const { actions, background } = this.#rules
+    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
     void ending.then(() => ended.abort())
     await pause(realSurroundings, actionsEndMs, ended.signal)
     this.#isStopped = true

@@ -6,6 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { printable } from '../../support/escape.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { backgroundOptions } from '../jobs/declarations.ts'
 import { declaredRules } from '../teams/rules.ts'
 import type { AnyServerOptions } from './rules.ts'
 
@@ -48,7 +49,7 @@ const addressesMax = 256
 
 /** Throws `ERR_OPTIONS` with all problems. */
 export function settingsOf(options: AnyServerOptions): Settings {
-  const names = [...functions, ...Object.keys(groups), ...others]
+  const names = [...functions, ...Object.keys(groups), ...others, ...backgroundOptions]
   const reader = new OptionReader('startServer options', options, names)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
   const [cluster = '', data = ''] = ['cluster', 'data'].map(name =>

@@ -8,6 +8,7 @@ import type { ActionServer } from '../actions/types.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
 import type { HttpLogin, Nobody } from '../http/options.ts'
+import type { BackgroundOptions, Jobs } from '../jobs/types.ts'
 import type { SessionHandlerOptions } from '../session/handler.ts'
 import type { AppRules } from '../teams/rules.ts'
 import type { TeamServer } from '../teams/types.ts'
@@ -19,7 +20,10 @@ type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants']
 type TeamsOf<Rules> = Rules extends AppRules ? TeamServer<Rules> : undefined
 
 /** The options of `startServer`. */
-export interface ServerOptions<Extra = void, Rules extends AppRules | undefined = undefined> {
+export interface ServerOptions<
+  Extra = void,
+  Rules extends AppRules | undefined = undefined
+> extends BackgroundOptions<Rules> {
   /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
   readonly cluster: string
   /** The folder for the store, the key and the uploads. It is made if it is missing. */
@@ -60,7 +64,8 @@ export interface ServerOptions<Extra = void, Rules extends AppRules | undefined 
   /** Other sites whose pages may send requests, such as `'https://app.example'`. @default none */
   readonly origins?: readonly string[] | undefined
   /**
-   * Gets the error of each request that is answered with 500, and each failure of an action.
+   * Gets the error of each request that is answered with 500, and each failure of an action, a
+   * job or a hook.
    * @default they are written to the console
    */
   readonly onError?: ((error: unknown) => void) | undefined
@@ -110,6 +115,8 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   readonly users: UserServer
   /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */
   readonly actions: ActionServer | undefined
+  /** Has `start`, which starts a background job. */
+  readonly jobs: Jobs
   /**
    * Answers all requests below `/mesh` on a server of `node:http` or `node:https`, before its own
    * listeners see them, and takes the WebSockets there. `login` gets the request of Node.js as its
@@ -141,7 +148,7 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    */
   renew(this: void, user: string): Promise<void>
   /**
-   * Lets running actions end, for up to 20 seconds. Then it closes the WebSockets, and frees the
+   * Lets running actions and jobs end, for up to 20 seconds. Then it closes the WebSockets, and frees the
    * folder. Your own HTTP server stays open, and `/mesh` answers 503.
    *
    * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))

@@ -8,6 +8,9 @@ import { endingWith } from '../../support/stopping.ts'
 import { actionsOf, serveActions } from '../actions/calls.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions } from '../actions/types.ts'
+import { backgroundOptions, declaredIn } from '../jobs/declarations.ts'
+import { testBackground } from '../jobs/testing.ts'
+import type { BackgroundOptions, Jobs } from '../jobs/types.ts'
 import type { NamesUnder } from './erasing.ts'
 import { teamsOf } from './page.ts'
 import { declaredRules, type AppRules, type TeamRules } from './rules.ts'
@@ -15,7 +18,10 @@ import { serveTeamsOn } from './team-server.ts'
 import type { Teams, TeamServer } from './types.ts'
 
 /** Options of `testApp`, as `startServer` takes them. */
-export interface TestAppOptions<Rules extends AppRules, Definitions extends ActionDefinitions> {
+export interface TestAppOptions<
+  Rules extends AppRules,
+  Definitions extends ActionDefinitions
+> extends BackgroundOptions<Rules> {
   /** The result of `defineModel`. */
   readonly model?: Rules | undefined
   /** In place of `model`, the result of `defineTeams`. */
@@ -47,6 +53,22 @@ export interface TestApp<
   readonly peer: Peer
   /** The back end's calls for teams. */
   readonly teams: TeamServer<Rules>
+  /** The back end's calls for background jobs. */
+  readonly jobs: Jobs
+  /**
+   * Resolves when the histories, hooks, derived lists and due jobs have dealt with all that the
+   * server has. A job or a hook that fails gets one more attempt, and is not waited for after it.
+   *
+   * @example await app.settled()
+   */
+  settled(this: void): Promise<void>
+  /**
+   * Moves the clock of jobs and schedules forward, by milliseconds or to a date, and then waits as
+   * `settled` does. Each run on the way happens. `Date.now` stays as it is.
+   *
+   * @example await app.advanceClock(24 * 3_600_000)
+   */
+  advanceClock(this: void, to: number | Date): Promise<void>
   /**
    * Starts a further device, on which this user is logged in.
    *
@@ -79,26 +101,30 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
     'model',
     'teams',
     'actions',
-    'onError'
+    'onError',
+    ...backgroundOptions
   ])
   const rules = declaredRules(reader) as Rules | undefined
   reader.finish()
   if (rules === undefined) throw new StoreError('ERR_OPTIONS', 'testApp needs the option model.')
   const { onError } = options
+  const work = declaredIn(options)
   const cluster = await testCluster()
   const { server } = cluster
   const devices = new Map<string, Peer[]>()
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
   try {
-    const teams: TeamServer<Rules> = serveTeamsOn(namesUnder, server, rules, {
+    const inner = serveTeamsOn(namesUnder, server, rules, {
       renew,
       onError
     })
+    const teams: TeamServer<Rules> = inner
     serveActions(server, { ...options.actions?.(server, teams), ...teams.actions }, { onError })
     return {
       peer: server,
       teams,
+      ...testBackground({ peer: server, teams: inner, onError }, work),
       logIn: async user => {
         const peer = await cluster.device({
           user,

@@ -20,7 +20,7 @@ export const actionsCommand: Command = {
   name: 'actions',
   summary: 'List the actions that keep failing, and retry or abandon one.',
   description: [
-    'Without arguments, it lists each stuck action with its last error. The later actions of the same device wait for it.',
+    'Without arguments, it lists each stuck action with its last error. The later actions of the same device wait for it. Background jobs and hooks that keep failing are listed too, without their input.',
     '"retry ID" has it tried again now. "abandon ID" gives it up: its page is told that it may be partly done, and the later actions go on. Both need a back end that runs.',
     '"pause" makes all back ends wait until "resume". Pause them before you restore several backups.'
   ],
@@ -64,10 +64,10 @@ export const actionsCommand: Command = {
 }
 
 function listText(stuck: readonly StuckAction[], isPaused: boolean): string {
-  const blocks = stuck.map(({ id, name, user, stage, attempts, error, failedAt }) =>
+  const blocks = stuck.map(({ id, kind, name, user, stage, attempts, error, failedAt }) =>
     pairs([
       ['id', id],
-      ['action', `${printable(name)} of ${printable(user)}`],
+      [kind ?? 'action', printable(user === '' ? name : `${name} of ${user}`)],
       ['failed', `in ${stage}, at attempt ${attempts}, ${new Date(failedAt).toISOString()}`],
       ['error', printable(error)]
     ])

@@ -91,6 +91,7 @@ export interface Found {
 
 export interface Stuck {
   readonly id: string
+  readonly kind?: string
   readonly name: string
   readonly user: string
   readonly stage: string

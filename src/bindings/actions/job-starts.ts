@@ -1,0 +1,35 @@
+/** How a step reaches the background jobs of its peer, which are built on actions (`../jobs/`). */
+import type { Peer } from '../../store/api/peer.ts'
+
+/** Options for the start of a background job. */
+export interface StartJobOptions {
+  /** When it runs, as a `Date` or in milliseconds since 1970. @default now */
+  readonly at?: Date | number | undefined
+  /**
+   * Of all starts of one job with this id, only the first that is due runs. The id is remembered
+   * for 60 days after that run.
+   * @default each start runs
+   */
+  readonly id?: string | undefined
+}
+
+/** What an action, a hook and a job have to start a background job. */
+export interface StartingJobs {
+  /**
+   * A step that starts one of the server's `jobs`, and resolves when that is stored. A later run
+   * that starts the same job with the same input starts no second one.
+   *
+   * @example await job.startJob('mail', { to: 'ada@example.com' })
+   */
+  startJob(this: void, name: string, input?: unknown, options?: StartJobOptions): Promise<void>
+}
+
+/** `idOf` gives the id for a start without one, from a text that has the job's name and input. */
+export type JobStart = (
+  name: string,
+  input: unknown,
+  options: StartJobOptions | undefined,
+  idOf: (content: string) => string
+) => Promise<void>
+
+export const jobStarts: WeakMap<Peer, JobStart> = new WeakMap()

@@ -1,0 +1,68 @@
+/** Puts the runs of a schedule into the queue. The cluster keeps up to when that is done. */
+import { Cron } from 'croner'
+import { anyJson } from '../actions/stored.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { enqueue, type JobParts } from './job-run.ts'
+import { digestOf, laneNamed, scheduleKey } from './stored.ts'
+
+interface Mark {
+  readonly schedule: string
+  readonly untilMs: number
+}
+
+export class Schedule {
+  /** All its runs share one lane, so they never overlap. */
+  readonly lane: string
+  readonly #name: string
+  readonly #text: string
+  readonly #cron: Cron
+
+  /** Throws for an expression or a time zone that is not valid. */
+  constructor(name: string, expression: string, timeZone = 'UTC') {
+    this.lane = laneNamed('job', name, digestOf(name))
+    this.#name = name
+    this.#text = `${expression} ${timeZone}`
+    this.#cron = new Cron(expression, { timezone: timeZone })
+    if (this.after(0) === Infinity) throw new RangeError('No day matches it.')
+  }
+
+  /** Of the runs that are due, it starts the last. Resolves to the time until the next one. */
+  async catchUp(parts: JobParts): Promise<number> {
+    const { peer, signal } = parts
+    const [key, { read, write }] = [scheduleKey(this.#name), majorityOf(peer)]
+    const { values, context } = await peer.get(key, { ...read, signal })
+    const nowMs = Math.floor(parts.nowMs())
+    const marks = values
+      .map(bytes => anyJson.decode(bytes) as Mark)
+      .filter(({ schedule }) => schedule === this.#text)
+    // A new or changed schedule has missed nothing.
+    const sinceMs = marks.length === 0 ? nowMs : Math.max(...marks.map(({ untilMs }) => untilMs))
+    const isDue = this.after(sinceMs) <= nowMs
+    if (isDue) {
+      const dueAt = this.#lastIn(sinceMs, nowMs)
+      await enqueue(parts, this.lane, dueAt, { id: digestOf(this.#name, dueAt), isDue })
+    }
+    // A mark from a clock that was a year ahead must not stop the schedule for a year.
+    if (isDue || marks.length === 0 || sinceMs > nowMs) {
+      const mark: Mark = { schedule: this.#text, untilMs: nowMs }
+      await peer.put(key, context, anyJson.encode(mark), { ...write, signal })
+    }
+    return this.after(nowMs) - parts.nowMs()
+  }
+
+  after(timeMs: number): number {
+    return this.#cron.nextRun(new Date(timeMs))?.getTime() ?? Infinity
+  }
+
+  /** Searches by halving, so that a late run has the very time that a punctual one would have had. */
+  #lastIn(sinceMs: number, nowMs: number): number {
+    let [lastMs, endMs] = [this.after(sinceMs), nowMs]
+    while (this.after(lastMs) <= nowMs && lastMs < endMs) {
+      const middleMs = Math.floor((lastMs + endMs) / 2)
+      const nextMs = this.after(middleMs)
+      if (nextMs <= nowMs) lastMs = nextMs
+      else endMs = middleMs
+    }
+    return lastMs
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * Divides the lanes among the back ends that are in the room, without any write.
+ *
+ * Suppose that a new back end comes while the old one calls a hook for the boiler. The new one must
+ * not overtake that call. So each back end shows which others it sees, and the shards that it has
+ * lost but still works on. Nobody begins until all see the same back ends.
+ */
+import { Room } from '../actions/room.ts'
+import type { ProposerParts } from '../agree/paxos.ts'
+import { digestOf, shardOf } from './stored.ts'
+
+interface Shown {
+  /** The digest of the back ends among which it divides the shards. */
+  readonly view: string
+  readonly busy: string
+}
+
+/** A back end that has not heard from the room's host for this long works as if it were alone. */
+const unheardMsMax = 8000
+const lookMs = 250
+
+export class Shards {
+  readonly room: Room<Shown>
+  readonly #parts: ProposerParts
+  readonly #running: () => readonly string[]
+  readonly #onChange: () => void
+  readonly #owners = new Map<string, string | undefined>()
+  /** Each stays for a moment after it has left, because a room that moves is empty at first. */
+  readonly #others = new Map<string, Partial<Shown> & { readonly isStopping: boolean }>()
+  #members: readonly string[] = []
+  #shown: Shown = { view: '', busy: '' }
+  #isAgreed = false
+  #unheardSinceMs: number | undefined
+  #cancelLook: (() => void) | undefined
+
+  /** `running` gives the lanes that run here. */
+  constructor(parts: ProposerParts, running: () => readonly string[], onChange: () => void) {
+    this.#parts = parts
+    this.#running = running
+    this.#onChange = onChange
+    this.room = new Room(parts, () => queueMicrotask(() => this.#look()), '@jobs')
+    parts.signal.addEventListener('abort', () => this.#cancelLook?.())
+    queueMicrotask(() => this.#look())
+  }
+
+  isMine(lane: string): boolean {
+    const shard = shardOf(lane)
+    if (!this.#isAgreed || this.#ownerOf(shard) !== this.room.id) return false
+    return ![...this.#others.values()].some(({ busy }) => busy?.includes(shard))
+  }
+
+  runEnded(): void {
+    if (this.#shown.busy !== '') this.#show()
+  }
+
+  #look(): void {
+    const { surroundings, signal } = this.#parts
+    if (signal.aborted) return
+    const { room } = this
+    const present = new Map(room.backEnds.map(shown => [shown.id, shown]))
+    for (const [id, shown] of present) if (id !== room.id) this.#others.set(id, shown)
+    for (const [id, { isStopping }] of this.#others)
+      if (!present.has(id) && (isStopping || room.goneInMs(id) === 0)) this.#others.delete(id)
+    const own = present.get(room.id)
+    this.#members = [...this.#others, [room.id, own] as const]
+      .flatMap(([id, shown]) => (shown?.isStopping === true ? [] : [id]))
+      .sort()
+    this.#owners.clear()
+    this.#show()
+    const nowMs = surroundings.monotonicMs()
+    this.#unheardSinceMs = own === undefined ? (this.#unheardSinceMs ?? nowMs) : undefined
+    const isWaiting = nowMs - (this.#unheardSinceMs ?? -Infinity) < unheardMsMax
+    this.#isAgreed =
+      !isWaiting && [...this.#others.values()].every(({ view }) => view === this.#shown.view)
+    this.#cancelLook?.()
+    if (isWaiting || [...this.#others.keys()].some(id => !present.has(id)))
+      this.#cancelLook = surroundings.schedule(lookMs, () => this.#look())
+    this.#onChange()
+  }
+
+  #show(): void {
+    const shards = [...new Set(this.#running().map(shardOf))]
+    const busy = shards.filter(shard => this.#ownerOf(shard) !== this.room.id).join()
+    const view = digestOf(this.#members)
+    if (view !== this.#shown.view || busy !== this.#shown.busy)
+      this.room.show((this.#shown = { view, busy }))
+  }
+
+  /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */
+  #ownerOf(shard: string): string | undefined {
+    if (!this.#owners.has(shard)) {
+      const [first] = this.#members.map(id => `${digestOf(id, shard)} ${id}`).sort()
+      this.#owners.set(shard, first?.split(' ')[1])
+    }
+    return this.#owners.get(shard)
+  }
+}

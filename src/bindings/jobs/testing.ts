@@ -1,0 +1,44 @@
+/** The background work of `testApp`, which a test can wait for, and whose clock it can move. */
+import { StoreError } from '../../core/errors.ts'
+import { endingWith } from '../../support/stopping.ts'
+import { pause, realSurroundings } from '../../support/surroundings.ts'
+import { startBackground, type BackgroundParts } from './background.ts'
+import type { Declared } from './declarations.ts'
+import type { Jobs } from './types.ts'
+
+interface TestBackground {
+  readonly jobs: Jobs
+  readonly settled: () => Promise<void>
+  readonly advanceClock: (to: number | Date) => Promise<void>
+}
+
+const lookMs = 2
+
+export function testBackground(parts: BackgroundParts, declared: Declared): TestBackground {
+  let aheadMs = 0
+  const nowMs = (): number => realSurroundings.wallMs() + aheadMs
+  const { jobs, worker } = startBackground({ ...parts, nowMs }, declared)
+  const { signal } = endingWith(parts.peer)
+
+  async function settled(): Promise<void> {
+    await worker?.hurry()
+    while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
+  }
+
+  async function advanceClock(to: number | Date): Promise<void> {
+    const byMs = to instanceof Date ? to.getTime() - nowMs() : to
+    if (!Number.isFinite(byMs) || byMs < 0)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        'advanceClock needs milliseconds from 0 up, or a later Date.'
+      )
+    const endMs = nowMs() + byMs
+    await settled()
+    while (nowMs() < endMs) {
+      aheadMs += Math.max(Math.min(worker?.nextDueAt() ?? endMs, endMs) - nowMs(), 0)
+      await settled()
+    }
+  }
+
+  return { jobs, settled, advanceClock }
+}

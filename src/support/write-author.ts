@@ -1,0 +1,63 @@
+/**
+ * Says on whose behalf a back end or a command writes, for histories and hooks. It follows the calls
+ * of a function through each `await`, so an app need not pass it to each write.
+ */
+
+/** The way by which a change has reached the server. `'server'` is any other code of a back end. */
+export type Via =
+  | 'page'
+  | 'http'
+  | 'action'
+  | 'hook'
+  | 'job'
+  | 'import'
+  | 'undo'
+  | 'console'
+  | 'command'
+  | 'expiry'
+  | 'server'
+
+export interface Author {
+  /** An erasure leaves no trace of what it deletes. */
+  readonly via: Via | 'erasure'
+  readonly user?: string | undefined
+  /** That of the action or the job, or of the collection whose hook writes. */
+  readonly name?: string | undefined
+  /** How many hooks in a row have led to this write. */
+  readonly depth?: number | undefined
+}
+
+interface Scope {
+  author: Author | undefined
+}
+
+interface Scopes {
+  getStore(): Scope | undefined
+  run<Result>(scope: Scope, work: () => Result): Result
+}
+
+/** Bundles may have copies of this file. A page has no `process`, and its ticket names its user. */
+const scopesKey = Symbol.for('dynamesh.write-author')
+const shared = globalThis as {
+  [scopesKey]?: Scopes | undefined
+  process?: { getBuiltinModule?(name: string): unknown }
+}
+
+/** Node.js 22 pays for that with each promise, so it is off until something needs the authors. */
+export function trackAuthors(): void {
+  const hooks = shared.process?.getBuiltinModule?.('node:async_hooks') as
+    | { readonly AsyncLocalStorage: new () => Scopes }
+    | undefined
+  shared[scopesKey] ??= hooks && new hooks.AsyncLocalStorage()
+}
+
+export const currentAuthor = (): Author | undefined => shared[scopesKey]?.getStore()?.author
+
+export function writingAs<Result>(
+  author: Author | undefined,
+  work: () => Promise<Result>
+): Promise<Result> {
+  const [scopes, scope] = [shared[scopesKey], { author }]
+  // A timer or a connection that `work` has opened lives on, and serves others.
+  return scopes?.run(scope, work).finally(() => (scope.author = undefined)) ?? work()
+}

@@ -1,0 +1,123 @@
+/** Background jobs and schedules, as an app and its operator meet them. */
+import { inspect } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
+import { queueLists } from '../../../src/bindings/jobs/stored.ts'
+import { defineAction, operateActions } from '../../../src/entry/actions.ts'
+import { testApp, type TestAppOptions } from '../../../src/entry/testing.ts'
+import type { ActionDefinitions } from '../../../src/entry/actions.ts'
+import { until } from '../../setup/until.ts'
+import { model } from '../model/plumbers.ts'
+import { backEnd } from '../server/app.ts'
+
+const hourMs = 3_600_000
+
+async function appWith(options: TestAppOptions<typeof model, ActionDefinitions>) {
+  const errors: unknown[] = []
+  const app = await testApp({ model, onError: error => void errors.push(error), ...options })
+  onTestFinished(app.stop)
+  return { ...app, errors }
+}
+
+test('a job runs at its time, and once for its id', async () => {
+  const sent: string[] = []
+  const app = await appWith({ jobs: { mail: { run: (to: string) => sent.push(to) } } })
+  await app.jobs.start('mail', 'later', { at: Date.now() + 2 * hourMs })
+  await app.jobs.start('mail', 'now', { id: 'welcome' })
+  await app.advanceClock(hourMs)
+  expect(sent).toEqual(['now'])
+  await app.jobs.start('mail', 'again', { id: 'welcome' })
+  await app.advanceClock(hourMs)
+  expect([sent, app.errors]).toEqual([['now', 'later'], []])
+})
+
+test('a schedule keeps the hour of its time zone when summer time begins', async () => {
+  const times: string[] = []
+  const app = await appWith({
+    jobs: {
+      digest: {
+        schedule: '0 0 7 26-29 3 * 2088',
+        timeZone: 'Europe/Berlin',
+        run: (_, { dueAt }) => times.push(new Date(dueAt).toISOString().slice(8, 16))
+      }
+    }
+  })
+  await app.advanceClock(new Date('2088-04-01'))
+  expect(times).toEqual(['26T06:00', '27T06:00', '28T05:00', '29T05:00'])
+})
+
+test('a failing job holds back no action, and a repeated action starts it once', async () => {
+  const calls = { applies: 0, steps: 0, webhooks: 0 }
+  let isDown = true
+  const app = await appWith({
+    jobs: {
+      webhook: {
+        async run(_, { step }) {
+          await step('sign', () => (calls.steps += 1))
+          if (isDown) throw new Error('503')
+          calls.webhooks += 1
+        }
+      }
+    },
+    actions: () => ({
+      finish: defineAction({
+        input: z.string(),
+        decide: id => id,
+        async apply(id, { startJob }) {
+          await startJob('webhook', id)
+          if ((calls.applies += 1) === 1) throw new Error('once')
+        }
+      })
+    })
+  })
+  const { actions } = await app.logIn('ben')
+  expect(await actions.answer(await actions.send('finish', 'boiler'))).toEqual({})
+  await app.settled()
+  isDown = false
+  await app.settled()
+  expect(calls).toEqual({ applies: 2, steps: 1, webhooks: 1 })
+})
+
+test('a stuck job is listed without its input, and leaves nothing when it is abandoned', async () => {
+  const app = await appWith({ jobs: { mail: { run: () => Promise.reject(new Error('550')) } } })
+  const operator = operateActions(app.peer)
+  await app.jobs.start('mail', { link: 'secret' })
+  while ((await operator.stuck()).length === 0) await app.settled()
+  const stuck = await operator.stuck()
+  expect(stuck).toMatchObject([{ kind: 'job', name: 'mail', error: 'Error: 550' }])
+  expect(inspect([stuck, app.errors], { depth: 9 })).not.toContain('secret')
+  await operator.abandon(stuck[0]?.id ?? '')
+  await until(async () => (await operator.stuck()).length === 0)
+  for (const list of queueLists) expect((await app.peer.range(list)).entries).toEqual([])
+  for await (const { key } of app.peer.keys())
+    expect((await app.peer.get(key)).texts.join()).not.toContain('secret')
+})
+
+test('a job outlives its server, and a reload replaces its function', async () => {
+  const failing = { jobs: { mail: { run: () => Promise.reject(new Error('down')) } }, onError() {} }
+  const { mesh, data } = await backEnd(failing)
+  await mesh.jobs.start('mail', 'ada')
+  await mesh.stop()
+  await backEnd({ ...failing, data })
+  const { promise, resolve } = Promise.withResolvers<string>()
+  await backEnd({ data, jobs: { mail: { run: resolve } } })
+  expect(await promise).toBe('ada')
+})
+
+test('bad declarations and starts are refused', async () => {
+  const run = (): void => undefined
+  const schedules = ['daily', '0 0 31 2 *'].map(schedule => ({ run, schedule }))
+  for (const mail of [run, null, ...schedules, { run, schedule: '@daily', timeZone: 'Mars' }])
+    await expect(appWith({ jobs: { mail } as never })).rejects.toMatchObject({
+      code: 'ERR_OPTIONS'
+    })
+  const { start } = (await appWith({ jobs: { mail: { run } } })).jobs
+  const starts = await Promise.allSettled([
+    start('mial'),
+    start('mail', 1, { at: 60_000 }),
+    start('mail', 1n),
+    start('mail', 'x'.repeat(300_000))
+  ])
+  const codes = ['NOT_FOUND', 'OPTIONS', 'VALUE_NOT_SERIALIZABLE', 'VALUE_TOO_LARGE']
+  expect(starts).toMatchObject(codes.map(code => ({ reason: { code: `ERR_${code}` } })))
+})
