@@ -397,6 +397,16 @@ export const outboxBytesInFlightMax: number = 4 * 1024 * 1024
 export const keptWritesMax = 4096
 /** Bytes of the keys and values of those kept writes; past it the oldest is forgotten. */
 export const keptWriteBytesMax: number = 8 * 1024 * 1024
+/**
+ * How long a client keeps those writes for a restore. It forgets an older one when it next reaches a
+ * server.
+ */
+export const spareCopyMsMin: number = 2 * 86_400_000
+/**
+ * Sent actions that a device keeps, to list them if a restore takes their effects; past it, or past
+ * half of `actionsBytesMax`, the oldest is forgotten.
+ */
+export const keptActionsMax = 500
 /** Keys and lists whose sync state tells of a failed call; past it the oldest is forgotten. */
 export const failedKeysMax = 4096
 /**

@@ -55,11 +55,16 @@ export function stubsOf(list: List): Uint8Array {
  */
 export function mergedInbox(lists: readonly List[]): List {
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
-  const merged = inOrder(ofPages.length > 0 ? ofPages : lists)
+  // The lost actions come as a sibling of their own. They go last, to take the places of their stubs.
+  const [lost, others] = [ofPages.filter(isAllLost), ofPages.filter(list => !isAllLost(list))]
+  const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
   // An older value may still have an action that has been tried again since.
   const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
   return merged.filter(({ id }) => !retried.has(id))
 }
+
+const isAllLost = (list: List): boolean =>
+  list.length > 0 && list.every(({ lost }) => lost !== undefined)
 
 export function inboxIn({ values, siblings, context }: RangeEntry, peerId: string): InboxValue {
   // A device merges its siblings into one value, so more than a value can hold is no real inbox.
@@ -92,8 +97,8 @@ function afterRestore(action: StoredAction): StoredAction {
   return waitsFor === undefined ? action : { ...action, held: waitsFor }
 }
 
-function stubOf({ id, order, name, retries }: StoredAction): unknown {
-  return { answered: id, order, name, ...(retries && { retries }) }
+function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {
+  return { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
 }
 
 function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: boolean } {

@@ -202,7 +202,8 @@ export class PageActions implements Actions {
   /** A stub whose input this tab does not know is on no screen, and only waits to be removed. */
   #withInput(action: StoredAction): StoredAction | undefined {
     const { stub, ...rest } = action
-    if (stub === undefined) return action
+    if (stub === undefined)
+      return action.lost === undefined ? action : { ...action, name: action.lost }
     const moved = this.#answers.shown(action.id)?.moved
     return this.#whole.get(action.id) ?? (moved && { ...rest, input: moved.input })
   }

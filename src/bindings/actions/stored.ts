@@ -30,6 +30,11 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
+   * The name of an action whose answer a restore has taken (`store/outbox/kept-actions.ts`). Its `name`
+   * is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
+   */
+  readonly lost?: string
+  /**
    * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). It says who has
    * written the value that the stub is from.
    */
@@ -152,7 +157,7 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, waitsFor, held, retries } = element
+  const { id, order, name, input, waitsFor, held, retries, lost } = element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
@@ -167,7 +172,8 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
     input,
     ...(awaited && { waitsFor: awaited }),
     ...(kinds && { held: kinds }),
-    ...(ids && { retries: ids })
+    ...(ids && { retries: ids }),
+    ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) })
   }
 }
 

@@ -11,7 +11,8 @@ import type { ActionDefinitions } from './definition.ts'
  * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
  * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
  * for its claim, or it tries an action again that was carried out after a restore. `'old'`: a page of
- * 0.3.0 sent it over 60 days ago, and its answer may have expired. `'abandoned'`: an operator gave it up, and it may be partly done.
+ * 0.3.0 sent it over 60 days ago, and its answer may have expired. `'abandoned'`: an operator gave it
+ * up, or a restore has taken its answer. It may be partly done.
  */
 export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old' | 'abandoned'
 

@@ -138,7 +138,12 @@ export class Review {
 
   async #stateOf(row: Row): Promise<FileState> {
     const { remote, closed } = this.#parts
-    if (!isDelete(row)) return remote.ask(row, closed)
+    // The team may have gone with the file. Sent again, that is refused, and so listed.
+    if (!isDelete(row))
+      return remote.ask(row, closed).catch((error: unknown) => {
+        if (diskError(error).code !== 'ERR_FORBIDDEN') throw error
+        return remote.stateForUser(row.path, closed)
+      })
     return { isStored: (await remote.state(row.path, closed)).isDeleted === true }
   }
 

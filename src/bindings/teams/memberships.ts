@@ -7,7 +7,7 @@ import { assert, StoreError } from '../../core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../support/backed-up.ts'
-import { restoredAtMs } from '../../support/restore-mark.ts'
+import { lastRestore } from '../../support/restore-mark.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { realSurroundings } from '../../support/surroundings.ts'
 import { agree } from '../agree/agree.ts'
@@ -195,7 +195,7 @@ export class Memberships {
     rows: TeamRows,
     change: (roster: Roster | undefined) => Roster | undefined
   ): Promise<Roster | undefined> {
-    const restoredMs = await restoredAtMs(this.peer, this.strict)
+    const { rolledBackAtMs: restoredMs } = await lastRestore(this.peer, this.strict)
     return agree<Roster | undefined>(this.peer, rosterKey(team), old => {
       if ((old?.format ?? 1) !== 1)
         throw new StoreError('ERR_STORE_VERSION', 'A newer dynamesh has written this team.')

@@ -3,7 +3,7 @@
  * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
  */
 import { isStoreError } from '../../core/errors.ts'
-import { restoredAtMs } from '../../support/restore-mark.ts'
+import { lastRestore } from '../../support/restore-mark.ts'
 import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
 import type { Worker } from './left-work.ts'
 import { forEach, type Memberships } from './memberships.ts'
@@ -33,7 +33,7 @@ export async function settleRestoredLinks(
 async function settleOnce(memberships: Memberships, signal: AbortSignal): Promise<void> {
   const { peer } = memberships
   const strict = { ...memberships.strict, signal }
-  const restored = String(await restoredAtMs(peer, strict))
+  const restored = String((await lastRestore(peer, strict)).rolledBackAtMs)
   if ((await peer.get(doneKey, strict)).texts.includes(restored)) return
   let [from, teams] = [undefined as Uint8Array | undefined, 0]
   do {

@@ -41,6 +41,10 @@ export interface Greeting {
   readonly timeMs: number
   /** The sender's whole view, unchecked; see {@link membersFor}. @default not told */
   readonly members?: readonly MemberRecord[]
+  /** When the sender's data was last restored, by its own clock. @default not told */
+  readonly restoredAtMs?: number
+  /** How old that backup is now, because the receiver's clock may be wrong. 0 if unknown. */
+  readonly backupAgeMs?: number
   /** The negotiated wire version, once the hello is accepted. */
   readonly version?: number
 }
@@ -70,7 +74,9 @@ export const helloCodec = codecOf('a hello', {
   replicas: uint(5, replicasMax),
   member: needed(memberField(6)),
   timeMs: needed(uint(7)),
-  members: list(memberField(8), helloMembersMax)
+  members: list(memberField(8), helloMembersMax),
+  restoredAtMs: uint(9),
+  backupAgeMs: uint(10)
 })
 
 /**
@@ -94,6 +100,8 @@ export function encodeHello(configuration: ClusterConfiguration, greeting: Greet
     versionMin: protocolVersions.min,
     versionMax: protocolVersions.max,
     members: [],
+    restoredAtMs: 0,
+    backupAgeMs: 0,
     ...configuration,
     ...greeting
   })
@@ -101,14 +109,26 @@ export function encodeHello(configuration: ClusterConfiguration, greeting: Greet
 }
 
 export function decodeHello(bytes: Uint8Array): Hello {
-  const { versionMin, versionMax, member, timeMs, members, ...configuration } = helloCodec.read(
-    new Reader(bytes)
-  )
+  const {
+    versionMin,
+    versionMax,
+    member,
+    timeMs,
+    members,
+    restoredAtMs,
+    backupAgeMs,
+    ...configuration
+  } = helloCodec.read(new Reader(bytes))
   return {
     versionMin,
     versionMax,
     configuration,
-    greeting: { member, timeMs, ...(members.length > 0 && { members }) }
+    greeting: {
+      member,
+      timeMs,
+      ...(members.length > 0 && { members }),
+      ...(restoredAtMs > 0 && { restoredAtMs, backupAgeMs })
+    }
   }
 }
 

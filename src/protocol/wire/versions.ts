@@ -25,6 +25,9 @@ export const helloMembersSince = 3
 /** The version from which a coordinator may check a write, and answers with its verdict. */
 export const verdictsSince = 4
 
+/** The version from which a server's hello tells a client of the last restore. */
+export const restoresSince = 4
+
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
   /**

@@ -53,7 +53,19 @@ interface ConnectivityParts {
   readonly options: CheckedPeerOptions
 }
 
+/** The servers were put back to a backup. */
+export interface Restore {
+  /** By the servers' clock. 0 for a rebuilt cluster, which does not tell. */
+  readonly atMs: number
+  /** By this peer's clock. 0 if unknown. */
+  readonly backupAtMs: number
+}
+
 export class Connectivity {
+  /** What this server tells the devices that connect. */
+  ownRestore: Restore | undefined
+  /** Hears what a server tells this device, before any request is sent to that server. */
+  onRestore: ((restore: Restore) => void) | undefined
   readonly #parts: ConnectivityParts
   /** Requests that wait while the peer is `connecting`. */
   readonly #waiting = new Set<() => void>()

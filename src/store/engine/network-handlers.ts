@@ -12,6 +12,7 @@ import {
   type ClusterConfiguration,
   type Greeting
 } from '../../protocol/membership/hello.ts'
+import { restoresSince } from '../../protocol/wire/versions.ts'
 import type { PeerHandlers } from './forwarding/parts.ts'
 import type { HelloSeal } from './hello-seal.ts'
 import type { Run } from './run.ts'
@@ -60,7 +61,19 @@ export function handlers(
     // Only a client learns the members this way, and only from a server.
     const takesMembers = ringPeer.gate.isClient && judged.greeting.member.durable
     admitted.set(peer, takesMembers ? judged.greeting : { ...judged.greeting, members: [] })
+    const { restoredAtMs: atMs, backupAgeMs = 0 } = judged.greeting
+    if (takesMembers && atMs !== undefined)
+      connectivity.onRestore?.({
+        atMs,
+        backupAtMs: backupAgeMs && platform.clock.wallMs() - backupAgeMs
+      })
     return { admit: true }
+  }
+  const restoreFor = (guest: Greeting | undefined): Partial<Greeting> => {
+    if (connectivity.ownRestore === undefined || (guest?.version ?? 0) < restoresSince) return {}
+    const { atMs, backupAtMs } = connectivity.ownRestore
+    const ageMs = Math.max(Math.ceil(platform.clock.wallMs() - backupAtMs), 1)
+    return { restoredAtMs: atMs, backupAgeMs: backupAtMs && ageMs }
   }
   return {
     hello: guest => {
@@ -71,7 +84,12 @@ export function handlers(
       const members = greeting === undefined ? [] : membersFor(greeting, ringPeer.membership.shared)
       return seal.close(
         ringPeer.self,
-        encodeHello(configuration, { member, timeMs: time.latestMs, members })
+        encodeHello(configuration, {
+          member,
+          timeMs: time.latestMs,
+          members,
+          ...restoreFor(greeting)
+        })
       )
     },
     admit: (peer, hello) => admit(peer, hello, false),

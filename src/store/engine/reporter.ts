@@ -106,6 +106,7 @@ export function reporter(
         connectivity.changed()
         return events.emit('members:known', { members: ringPeer.view.size })
       case 'cluster-rebuilt':
+        connectivity.onRestore?.({ atMs: 0, backupAtMs: 0 })
         return options.logger.warn(
           'The servers that this device knew are gone, ' +
             'and it has joined the new cluster of that name.',

@@ -12,7 +12,7 @@ import type { OutboxEntry } from './entry.ts'
 import { Delivered, Held, Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { isProvisional } from './provisional.ts'
-import { noteArrival } from './retention.ts'
+import { isKeptForRestore, noteArrival } from './retention.ts'
 import type { SenderParts } from './sender.ts'
 
 export class Acknowledgements {
@@ -59,12 +59,19 @@ export class Acknowledgements {
     // The owners answer with a provisional dot if they know only the write's request id, because
     // another write has superseded it. Nothing is left to show or to send.
     if (isProvisional(dot)) return this.#steps.remove(entry)
+    const earlier = this.#steps.entries.of(entry.name)
     this.#passOnDot(entry, answer)
     if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    this.#keepNames(entry, earlier)
     if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
     else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
     this.#steps.forgetOldest()
+  }
+
+  #keepNames(entry: OutboxEntry, earlier: readonly OutboxEntry[]): void {
+    if (!isKeptForRestore(this.#parts, entry)) return
+    for (const other of earlier) if (other.replacement === entry) entry.nameOthersSeenBy(other)
   }
 
   #firstAttemptOf(retry: OutboxEntry): OutboxEntry | undefined {
@@ -101,6 +108,7 @@ export class Acknowledgements {
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
+    if (entry.isOfInbox && this.#steps.isDevice) this.#steps.keptActions.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
     noteArrival(this.#parts, receipt)

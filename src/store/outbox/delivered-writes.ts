@@ -9,7 +9,12 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { Waiting, type Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
-import { isTooYoungToBeReaped, mayHaveBeenReaped } from './retention.ts'
+import {
+  isKeptForRestore,
+  isTooYoungToBeReaped,
+  mayHaveBeenReaped,
+  mayNotBeBackedUp
+} from './retention.ts'
 import type { SenderParts } from './sender.ts'
 
 export class DeliveredWrites {
@@ -32,11 +37,17 @@ export class DeliveredWrites {
       if (entry.stage === 'waiting') this.#noteEcho(entry, record)
       if (entry.state.stage !== 'delivered') continue
       const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
-      if (mayHaveBeenReaped(this.#parts, entry)) this.#steps.remove(entry)
+      if (mayHaveBeenReaped(this.#parts, entry)) this.#compareOld(entry, record)
       else if (!isSpareCopy && !isUnreadRepetition) continue
       else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)
       else this.foundAtOwners(entry, record)
     }
+  }
+
+  #compareOld(entry: OutboxEntry, record: WholeRecord): void {
+    if (this.#steps.mayBeLost(entry)) return
+    const isCurrent = record.siblings.some(({ request }) => request === entry.request)
+    if (!isKeptForRestore(this.#parts, entry) || !isCurrent) this.#steps.remove(entry)
   }
 
   /**
@@ -70,6 +81,8 @@ export class DeliveredWrites {
     // from her, and his only on top of hers.
     const isChecked = this.#parts.tickets?.isChecked === true && !entry.isOfInbox
     if (receipt.isSpareCopy && isChecked && !wasRepetition && !isDeleted(record)) return
+    // The later edit may be the back end's, of which no device has a copy.
+    if (mayNotBeBackedUp(this.#parts, entry) && !wasRepetition && !isDeleted(record)) return
     // The write is superseded, so a spare copy of it saves nothing.
     receipt.isSpareCopy = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
@@ -103,6 +116,7 @@ export class DeliveredWrites {
    * anew. If they still know it, and a read lacks it again, it was deleted.
    */
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
+    if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
     if (mayHaveBeenReaped(this.#parts, entry)) return true
     const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
     return (

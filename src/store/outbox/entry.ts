@@ -1,6 +1,6 @@
 /** An entry of the outbox: one finished put or delete, and how far it has come. */
 import { toMapKey } from '../../core/bytes/bytes.ts'
-import type { RequestId } from '../../core/identifiers.ts'
+import { writerOf, type RequestId } from '../../core/identifiers.ts'
 import { seenWritesMax, seriesMax } from '../../core/limits.ts'
 import { beginningFirst } from '../../core/versions/beginning.ts'
 import { covers, isTooOldFor, joinContexts } from '../../core/versions/causal-context.ts'
@@ -15,8 +15,9 @@ import {
   type WholeRecord
 } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
+import { isBeginning } from '../../core/versions/overdue.ts'
 import { deltaOf, afterPut } from '../../core/versions/puts.ts'
-import { nextInSeries, seriesOf } from '../../core/versions/series.ts'
+import { isSeries, nextInSeries, seriesOf } from '../../core/versions/series.ts'
 import { isInboxKey } from '../../support/inbox-key.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
@@ -209,6 +210,23 @@ export class OutboxEntry implements Write {
         ? joined
         : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
+  }
+
+  /**
+   * Ada adds a task, and Ben types twenty letters into it and deletes it. After a restore both devices
+   * send their last writes again, and hers gets a new dot. His delete supersedes it only by its request
+   * id. So a spare copy keeps the last id of each other writer from the copy that it replaces.
+   */
+  nameOthersSeenBy(earlier: OutboxEntry): void {
+    const named = earlier.seen.writes
+      .filter(write => !isBeginning(write))
+      .map(({ request }) => request)
+    const writers = new Set([writerOf(this.request)])
+    const others = [...named, ...earlier.follows].filter(
+      request => !isSeries(request) && writers.size < writers.add(writerOf(request)).size
+    )
+    if (others.length > 0)
+      this.follows = [...new Set([...others.slice(0, seenWritesMax / 2), ...this.follows])]
   }
 
   /**

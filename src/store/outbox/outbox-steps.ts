@@ -7,6 +7,7 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { EntryMaker } from './entry-maker.ts'
 import type { Invariants } from './invariants.ts'
+import type { KeptActions } from './kept-actions.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
 import type { TakenCalls } from './taken-calls.ts'
@@ -21,6 +22,9 @@ export interface OutboxSteps {
   readonly callers: Callers
   readonly sender: Sender
   readonly actions: WaitingActions
+  readonly keptActions: KeptActions
+  /** True while a restore is being checked that may have taken this delivered write. */
+  mayBeLost(entry: OutboxEntry): boolean
   readonly taken: TakenCalls
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */

@@ -30,12 +30,14 @@ import { EntryMaker } from './entry-maker.ts'
 import { Waiting } from './entry-state.ts'
 import { FailedWrites } from './failed-writes.ts'
 import { Invariants } from './invariants.ts'
+import { KeptActions } from './kept-actions.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
-import { forgetOldest, mayHaveBeenReaped } from './retention.ts'
+import { RestoreCheck } from './restore-check.ts'
+import { forgetOldest, isKeptForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
@@ -92,6 +94,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #sender: Sender
+  readonly #restores: RestoreCheck
   #stopReason: StoreError | undefined
 
   /** `storage` makes room when it is full. */
@@ -136,6 +139,8 @@ export class Outbox implements Overlay, SendingOutbox {
       callers: this.#callers,
       sender: this.#sender,
       actions: this.actions,
+      keptActions: new KeptActions(parts, storage),
+      mayBeLost: entry => this.#restores.mayHaveTaken(entry),
       taken: this.taken,
       invariants: this.invariants,
       isEnding: () => this.isEnding,
@@ -155,6 +160,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.retried = new RetriedWrites(parts, steps, this.failed)
     this.acknowledgements = new Acknowledgements(parts, steps)
     this.delivered = new DeliveredWrites(parts, steps)
+    this.#restores = new RestoreCheck(parts, steps, this)
   }
 
   /**
@@ -175,11 +181,13 @@ export class Outbox implements Overlay, SendingOutbox {
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
+      else if (isKeptForRestore(this.#parts, entry)) continue
       else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
     }
     this.failed.ticketChanged()
     for (const entry of [...this.entries.at.waiting.entries.values()])
       if (entry.isOfInbox) this.actions.holdsBack(entry)
+    this.#restores.start()
     connectivity.onChange(() => {
       this.#sender.restart()
       this.#callers.answerAllDue()
@@ -196,6 +204,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#stopReason ??= reason
     this.#sender.stop()
     this.actions.stop()
+    this.#restores.stop()
     await this.#rows.flushed()
     this.#callers.stop(reason)
     this.onNews?.()
@@ -208,6 +217,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#stopReason = error
     this.#sender.stop()
     this.actions.stop()
+    this.#restores.stop()
     this.#callers.stop(error)
     this.#parts.driver.halt(error)
   }
@@ -455,7 +465,7 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   verifyDelivered(): () => boolean {
     this.#sender.verifySpareCopies()
-    return () => this.#sender.unverifiedEntries().length === 0
+    return () => this.#sender.unverifiedEntries().length === 0 && !this.#restores.isUnderWay
   }
 
   ownersAnswered(key: Uint8Array, { record, isHere }: GetOutcome): void {

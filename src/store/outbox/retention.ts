@@ -4,6 +4,7 @@ import {
   keptWritesMax,
   recentWriteBytesMax,
   recentWritesMax,
+  spareCopyMsMin,
   tombstoneGraceMsMin
 } from '../../core/limits.ts'
 import type { Run } from '../engine/run.ts'
@@ -15,6 +16,8 @@ type Parts = Pick<Run, 'clock' | 'protocol'>
 
 /** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
 const recentMs = tombstoneGraceMsMin / 2
+/** Several times what a commit takes to reach the bucket. */
+const streamLagMs = 10_000
 
 /**
  * Notes when a write was acknowledged. Only a spare copy needs the times that hold over a
@@ -45,6 +48,26 @@ export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: Outbo
     protocol.clusterMs - receipt.clusterMs
   )
   return !receipt.isSpareCopy || ageMs >= protocol.tombstoneGraceMs / 2
+}
+
+/**
+ * True for a spare copy that stays when it is too old to show. Last night's backup may be a day old,
+ * and a server tells its clients which of their writes a restore may have taken.
+ */
+export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
+  return protocol.isClient && receipt?.isSpareCopy === true && !receipt.isUnreadRepetition
+}
+
+/** True if such a copy is so young that the server's backup stream may still lack the write. */
+export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isOfInbox
+}
+
+/** True if such a copy is older than any backup that should be restored. */
+export function isOutlived(parts: Parts, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs >= spareCopyMsMin && mayHaveBeenReaped(parts, entry)
 }
 
 /**

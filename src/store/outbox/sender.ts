@@ -542,6 +542,14 @@ export class Sender {
     return !mayHaveIt || stage === 'delivered'
   }
 
+  /** The owners' record, which the view gets too. `undefined` if the read has failed. */
+  async ownersRecord(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const read = await this.#read(key).catch(() => undefined)
+    if (read?.status !== 'ok' || this.#isStopped) return undefined
+    this.#outbox.ownersAnswered(key, read)
+    return read.record
+  }
+
   #read(key: Uint8Array): Promise<GetOutcome> {
     const { calls, protocol, options } = this.#parts
     const r = Math.max(Math.min(options.r, protocol.countedOwners(key).length), 1)

@@ -41,6 +41,8 @@ export class WaitingActions {
   readonly earlierScopes = new Map<OutboxEntry, EarlierScopes>()
   /** The tabs that have parts, such as files. */
   tabs: ReadonlySet<AskParts> = new Set()
+  /** True while the device gives restored servers the writes that its actions may need. */
+  isPaused = false
   readonly #parts: Pick<Run, 'clock' | 'connectivity'>
   readonly #entries: Entries
   readonly #send: (name: string) => void
@@ -67,6 +69,7 @@ export class WaitingActions {
   /** True if this write of an inbox must not be sent yet. Its key is woken when it may. */
   holdsBack(entry: OutboxEntry): boolean {
     this.#noteScopes(entry)
+    if (this.isPaused) return true
     if (this.#isFree(entry) || this.#mayOvertake(entry)) return false
     if (this.#waits.has(entry.name)) return true
     if (kindsAwaitedBy(entry).length === 0 && this.#earlierWrites()()) {

@@ -28,6 +28,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'outboxBytesMax',
     'keptWritesMax',
     'keptWriteBytesMax',
+    'spareCopyMsMin',
+    'keptActionsMax',
     'recentWritesMax',
     'recentWriteBytesMax',
     'visitorsMax',

@@ -14,7 +14,6 @@ import {
   checkErased,
   checkTeams,
   fateInTeam,
-  openTexts,
   pressButtons,
   wrongTeams,
   tokensInTeams
@@ -125,7 +124,6 @@ async function comeToRest(
   for (let waitedMs = 0; waitedMs < restsWithinMs; waitedMs += 1000) {
     for (const [device, user] of users) device.screenOf(user)
     renewUnlisted(world)
-    if (scene.hasTeams) openTexts(world)
     await scene.pass(1000)
     if ([...users].every(each => unrest(each) === undefined && !isOwed(each))) return
   }

@@ -186,7 +186,9 @@ export class Ledger {
 
   /** True for work that is lost if the device deletes it. An action is until it has been run. */
   isAtRisk(work: Work): boolean {
-    return work.kind === 'action' ? work.doneAtMs === undefined : !this.#stored.has(work)
+    if (work.kind !== 'action') return !this.#stored.has(work)
+    const { doneAtMs, rolledBackAtMs = -1 } = work
+    return doneAtMs === undefined || (this.#scene.hasTeams && doneAtMs <= rolledBackAtMs)
   }
 
   /** A device cannot know of a restore at once, so work that has been there counts as sent. */
@@ -261,7 +263,9 @@ export class Ledger {
     const { rolledBackAtMs, place, account } = work
     if (rolledBackAtMs === undefined) return undefined
     // What a back end has written goes back with the servers, as any write of a server does.
-    if (work.doneAtMs !== undefined) return 'end: done, and then rolled back'
+    // Servers that are put back without a word, as on a day without teams, tell no device of that.
+    if (work.doneAtMs !== undefined && !this.#scene.hasTeams)
+      return 'end: done, and then rolled back'
     // A later edit of an entry contains the earlier ones, and takes the place of their spare copies.
     const heirs = this.all.filter(other => place !== undefined && other.place === place)
     const keepers = [account, ...heirs.map(heir => heir.account)]

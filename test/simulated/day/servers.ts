@@ -9,7 +9,7 @@ import type { ActionServer } from '../../../src/bindings/actions/types.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { endEarlierTickets } from '../../../src/store/operations/earlier-tickets.ts'
-import { markRestored } from '../../../src/support/restore-mark.ts'
+import { markRestored, type RestoredBackup } from '../../../src/support/restore-mark.ts'
 import { pause } from '../../../src/support/surroundings.ts'
 import { limitOf } from '../rules/storage-limit.ts'
 import type { Process } from '../rules/stage.ts'
@@ -121,6 +121,7 @@ export class Servers {
     const copies = new Map(this.#all.map(peer => [peer, cluster.peer(peer).storage.snapshot()]))
     const rollBack = this.#ledger.backUp(({ kind }) => kind !== 'file')
     const rollBackRights = this.#rights.backUp()
+    const backupAtMs = Date.now()
     return async downMs => {
       this.#isChanging = true
       for (const peer of this.#all) {
@@ -131,14 +132,14 @@ export class Servers {
       rollBackRights()
       this.#ledger.restoredAtMs = this.#scene.nowMs
       await this.#wait(downMs)
-      if (this.#scene.hasTeams) await this.#takeIn()
+      if (this.#scene.hasTeams) await this.#takeIn({ backupAtMs })
       for (const peer of this.#all) if (peer !== this.#spare) cluster.start(peer)
       this.#isChanging = false
     }
   }
 
   /** What `startServer` does with a backup, on disks with room, before it serves a device. */
-  async #takeIn(): Promise<void> {
+  async #takeIn(backup: RestoredBackup): Promise<void> {
     const { cluster } = this.#scene.stage
     this.#isShut = true
     for (const server of this.#servers) cluster.start(server)
@@ -148,7 +149,7 @@ export class Servers {
         await this.#wait(100)
         try {
           await cluster.peer(server).run?.call(async peer => {
-            await markRestored(peer)
+            await markRestored(peer, backup)
             await endEarlierTickets(peer)
           })
           isDone = true
@@ -178,18 +179,8 @@ export class Servers {
     return backEnd
   }
 
-  /** The simulated network only drops a refused peer. A real one says why, so it gets a new ticket. */
   #tellOfRefusals(server: PeerId): void {
-    const { cluster } = this.#scene.stage
-    const host = cluster.peer(server)
-    host.admit = (peer, hello) => {
-      if (this.#isShut && !this.includes(peer)) return false
-      const admission = host.run?.handlers?.admit(peer, hello)
-      if (admission?.admit !== false) return admission !== undefined
-      const refusal = { ...admission, by: 'other', isGuest: false } as const
-      this.#scene.after(1, () => cluster.peer(peer).run?.handlers?.refused(server, refusal))
-      return false
-    }
+    this.#scene.stage.cluster.tellOfRefusals(server, peer => this.#isShut && !this.includes(peer))
   }
 
   #submit({ peer, surroundings, isOver }: Process) {

@@ -181,8 +181,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'outbox-keeps-its-read',
     breaks: 'a write leaves the view, and the value that it had replaced comes back',
     file: 'store/outbox/sender.ts',
-    find: 'this.#outbox.ownersAnswered(key, read)',
-    replace: 'void read',
+    find: ') this.#outbox.ownersAnswered(key, read)',
+    replace: ') void read',
     foundBy
   },
   {

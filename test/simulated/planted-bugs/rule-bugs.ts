@@ -285,7 +285,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'stubs-win-a-merge',
     breaks: 'a refusal that was dismissed offline comes back',
     file: 'bindings/actions/inbox-value.ts',
-    find: 'ofPages.length > 0 ? ofPages : lists',
+    find: 'others.length > 0 ? others : lists',
     replace: 'lists',
     foundBy: foundByKeeping
   },

@@ -6,16 +6,16 @@ const bugs: readonly PlantedBug[] = [
     name: 'removal-ends-no-ticket',
     breaks: 'a removed member goes on with her old ticket',
     file: 'bindings/teams/memberships.ts',
-    find: '[ofUser, renew, ofTeam]',
-    replace: '[ofUser, ofTeam]',
+    find: '[ofUser, renew, saved, ofTeam]',
+    replace: '[ofUser, saved, ofTeam]',
     check: 'NO-RIGHT'
   },
   {
     name: 'restore-ends-no-ticket',
     breaks: 'a ticket from before a restore opens a team whose list does not show its user',
     file: 'store/operations/earlier-tickets.ts',
-    find: 'atMs > 0',
-    replace: 'atMs < 0',
+    find: 'atMs > 0) driver',
+    replace: 'atMs < 0) driver',
     foundBy: 'nodejs/teams/crashes.test.ts'
   },
   {
@@ -87,8 +87,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'loss-skips-the-own-list',
     breaks: 'a removed member keeps the team in her list',
     file: 'bindings/teams/memberships.ts',
-    find: '[ofUser, renew, ofTeam]',
-    replace: '[renew, ofTeam]',
+    find: '[ofUser, renew, saved, ofTeam]',
+    replace: '[renew, saved, ofTeam]',
     check: 'DISAGREE'
   },
   {

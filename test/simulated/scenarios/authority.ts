@@ -61,6 +61,19 @@ export class GuardedCluster extends Cluster {
     return client
   }
 
+  /** The simulated network only drops a refused peer. A real one says why, so it gets a new ticket. */
+  tellOfRefusals(server: PeerId, isShutOut: (peer: PeerId) => boolean = () => false): void {
+    const host = this.peer(server)
+    host.admit = (peer, hello) => {
+      if (isShutOut(peer)) return false
+      const admission = host.run?.handlers?.admit(peer, hello)
+      if (admission?.admit !== false) return admission !== undefined
+      const refusal = { ...admission, by: 'other', isGuest: false } as const
+      this.time.after(1, () => this.peer(peer).run?.handlers?.refused(server, refusal))
+      return false
+    }
+  }
+
   member(peer: PeerId): MemberPeer {
     const { member } = this.inside(peer)
     if (member === undefined) throw new Error(`${peer} is a client`)

@@ -8,6 +8,7 @@ import { defineModel } from '../../../src/entry/teams.ts'
 import { checkWrites } from '../../../src/store/operations/write-check.ts'
 import { ada as server } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
+import { backUp } from './restored-server.ts'
 
 const job = record({ address: text(), notes: text() })
 const model = defineModel({
@@ -19,7 +20,7 @@ const model = defineModel({
 })
 const jobs = (peer: Peer) => peer.collection('jobs', { of: job }).in('firm')
 
-test("a device keeps the spare copy of an edit that a limited role's edit has superseded", async () => {
+async function firm() {
   const cluster = await guardedCluster(1)
   const judge = judgeOf(checkedRules(model))
   const check = () => cluster.ask(server, async peer => checkWrites(peer, judge))
@@ -34,9 +35,15 @@ test("a device keeps the spare copy of an edit that a limited role's edit has su
   const read = async (at: PeerId) => (await cluster.ask(at, peer => jobs(peer).get('1'))).value
   await check()
   const [ada, ben] = [await deviceOf('ada', 'boss'), await deviceOf('ben', 'technician')]
+  return { cluster, judge, check, read, ada, ben }
+}
+
+test("a device keeps the spare copy of an edit that a limited role's edit has superseded", async () => {
+  const { cluster, check, read, ada, ben } = await firm()
   const { storage } = cluster.peer(server)
   const backup = storage.snapshot()
   await cluster.ask(ada, peer => jobs(peer).put('1', { address: 'Elm 1', notes: '' }))
+  await cluster.run(15_000)
   await cluster.ask(ben, peer => jobs(peer).update('1', old => old && { ...old, notes: 'tap' }))
   expect(await read(ada)).toEqual({ address: 'Elm 1', notes: 'tap' })
   await cluster.run(60_000)
@@ -54,3 +61,29 @@ test("a device keeps the spare copy of an edit that a limited role's edit has su
   }
   expect(await read(server)).toEqual({ address: 'Elm 1', notes: 'tap' })
 })
+
+test.each([1, 12])(
+  "a limited role's %i edits are listed until the edit below them is back, and then go by themselves",
+  async edits => {
+    const { cluster, judge, read, ada, ben } = await firm()
+    const listed = async () =>
+      (await cluster.ask(ben, peer => peer.outbox())).map(({ state }) => state)
+    const restore = backUp(cluster, server)
+    await cluster.ask(ada, peer => jobs(peer).put('1', { address: 'Elm 1', notes: '' }))
+    for (let at = 1; at <= edits; at++)
+      await cluster.ask(ben, peer =>
+        jobs(peer).update('1', old => old && { ...old, notes: `tap ${at}` })
+      )
+    await restore([ada, ben], peer => checkWrites(peer, judge))
+
+    await cluster.restart(ben)
+    await cluster.run(120_000)
+    expect(await listed()).toEqual(['refused'])
+    await cluster.restart(ben)
+    await cluster.run(5000)
+    await cluster.restart(ada)
+    await cluster.run(60_000)
+    expect(await listed()).toEqual([])
+    expect(await read(server)).toEqual({ address: 'Elm 1', notes: `tap ${edits}` })
+  }
+)

@@ -11,6 +11,7 @@ import { isStoreError, StoreError } from '../../../core/errors.ts'
 import type { Logger } from '../../../ports/logger.ts'
 import type { PeerOptions } from '../../../store/api/options.ts'
 import type { Peer } from '../../../store/api/peer.ts'
+import { readBackup } from '../../../store/device/backup-reader.ts'
 import { endEarlierTickets } from '../../../store/operations/earlier-tickets.ts'
 import { Monitor } from '../../../store/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer.ts'
@@ -163,9 +164,14 @@ async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promis
       `The backup is old, so the data come from the servers in DYNAMESH_JOIN, and ${skipped} of its ` +
         'copies are left out. If those servers have lost their data too, restore their backups.'
     )
-  await markRestored(peer)
+  await markRestored(peer, { backupAtMs: await madeAtMs(file) })
   await rm(file)
   await syncFolder(settings.folder)
+}
+
+async function madeAtMs(file: string): Promise<number | undefined> {
+  for await (const { head } of readBackup(createReadStream(file))) return head.wallMs
+  return undefined
 }
 
 const noServersError = (file: string): StoreError =>

@@ -14,7 +14,7 @@ import { tokensIn, type Work } from '../ledger.ts'
 import { tokensInOrders } from '../orders/events.ts'
 import type { Screen } from '../screen.ts'
 import { collections, entriesIn, spotOfKey, users } from './model.ts'
-import { newId, openText, teamsIn, write } from './steps.ts'
+import { newId, teamsIn, write } from './steps.ts'
 
 /** Longer than a back end waits before it erases, or tries that again. */
 const settlesWithinMs = 150_000
@@ -43,40 +43,13 @@ export function checkErased(world: World): void {
 }
 
 /** Why accepted work of a team may be missing. */
-export function fateInTeam({ rights, ledger }: World, work: Work): string | undefined {
-  const { team, collection = 'notes', kind, arrivedAtMs, rolledBackAtMs, place } = work
+export function fateInTeam({ rights }: World, work: Work): string | undefined {
+  const { team, kind, arrivedAtMs } = work
   if (team === undefined || arrivedAtMs === undefined) return undefined
   // If only the servers are restored, a deleted team is back without its files.
   if (kind === 'file' ? rights.deletedAtMs.has(team) : rights.isDeleted(team))
     return 'end: erased with its team'
-  if (rolledBackAtMs === undefined) return undefined
-  // Only a read tells a device what a restore has taken. A later edit has the earlier ones.
-  const keepers = ledger.all.filter(other => other === work || (place && other.place === place))
-  const isShutOut = ({ account: { user } }: Work): boolean =>
-    !rights.shows(user, 'read', { team, collection }) ||
-    (kind === 'file' && rights.wasStranger(team, user, work.begunAtMs))
-  return keepers.some(isShutOut)
-    ? 'excused: a restore, and a user who may not read there any more'
-    : undefined
-}
-
-const reopened = new WeakMap<Screen, Set<Work>>()
-
-/** Each user looks at the texts that she has typed into, so her device learns what is missing. */
-export function openTexts({ devices, ledger }: World): void {
-  for (const screen of devices.flatMap(each =>
-    each.runningPages.flatMap(page => page.screen ?? [])
-  )) {
-    const done = reopened.get(screen) ?? new Set()
-    reopened.set(screen, done)
-    for (const work of ledger.heldBy(screen.account)) {
-      const [team = '', id = ''] = work.place?.split('/') ?? []
-      const isShown = teamsIn(screen).some(each => each.id === team)
-      if (work.kind !== 'text' || !isShown || !ledger.isAtRisk(work) || done.has(work)) continue
-      done.add(work)
-      screen.page.input(() => void openText(screen, team, id))
-    }
-  }
+  return undefined
 }
 
 /** Says how a page's teams differ from those of the lists, if they do. */

@@ -190,7 +190,7 @@ export const teamErrands: readonly (readonly (keyof typeof teamSteps | 'submit')
   ['open a team', 'attach', 'note', 'detach']
 ]
 
-export function openText(
+function openText(
   { page, session: { peer } }: Screen,
   team: string,
   id: string
