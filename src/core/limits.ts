@@ -536,6 +536,14 @@ export const transferHintsMax = 512
 export const backupBlockCopiesMax = 128
 /** Bytes from which a block of a backup is full. */
 export const backupBlockBytes: number = 256 * 1024
+/** Changes in memory while a continuous backup's bucket is away; past it a new base is sent later. */
+export const streamUnsentBytesMax: number = 64 * 1024 * 1024
+/** Changes after a continuous backup's base, which a restore holds in memory; then a new base is sent. */
+export const streamLogBytesMax: number = 512 * 1024 * 1024
+/** Bytes from which an object of a continuous backup is merged no further. */
+export const streamObjectBytes: number = 4 * 1024 * 1024
+/** How long an action or a number waits for the continuous backup; then its bucket counts as away. */
+export const streamWaitMs = 5000
 /** Partitions handed off to one peer at the same time; the others wait. */
 export const givenPartitionsMax = 256
 /** Keys of those partitions; the partition that reaches it is the last. */

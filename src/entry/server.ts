@@ -25,7 +25,9 @@ export type {
   JobTools,
   RunningJob
 } from '../bindings/jobs/types.ts'
-export type { AppServer, ServerOptions } from '../bindings/server/types.ts'
+export type { BackupOptions } from '../bindings/backup/options.ts'
+export type { BackupStatus } from '../store/api/backup.ts'
+export type { AppBackup, AppServer, ServerOptions } from '../bindings/server/types.ts'
 export type { TeamServer } from '../bindings/teams/types.ts'
 export type {
   EraseOptions,

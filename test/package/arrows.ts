@@ -85,6 +85,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'mirror',
     'collections',
     'operations',
+    'stream',
     'tabs'
   ]
 }
@@ -146,6 +147,8 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/collections/data-types/actors.ts',
     'store/collections/data-types/data-types.ts',
     'store/collections/data-types/dot-store.ts',
+    'bindings/backup/health.ts',
+    'bindings/backup/options.ts',
     'bindings/files/reference.ts',
     'bindings/model/enforce.ts',
     'bindings/space/stored.ts',

@@ -108,12 +108,19 @@ export function smallS3(): RequestListener {
     return [206, part, { ...headers, 'content-range': `bytes ${first}-${end - 1}/${length}` }]
   }
 
+  function ofBucket(query: URLSearchParams, body: Buffer): Answer {
+    if (query.has('delete')) {
+      for (const [, name = ''] of String(body).matchAll(/<Key>(.*?)<\/Key>/g)) objects.delete(name)
+      return [200, tag('DeleteResult')]
+    }
+    return query.has('uploads') ? listUploads(query.get('prefix') ?? '') : list(query)
+  }
+
   function answer({ url = '', method = '', headers }: IncomingMessage, body: Buffer): Answer {
     const { pathname, searchParams: query } = new URL(url, 'http://s3')
     const [, bucket, key = ''] = /^\/([^/]*)\/?(.*)$/.exec(decodeURIComponent(pathname)) ?? []
     if (bucket !== 'files') return error(404, 'NoSuchBucket')
-    if (key === '')
-      return query.has('uploads') ? listUploads(query.get('prefix') ?? '') : list(query)
+    if (key === '') return ofBucket(query, body)
     const id = query.get('uploadId')
     if (id !== null) return multipart(method, id, query, body)
     if (query.has('uploads')) {
@@ -131,7 +138,7 @@ export function smallS3(): RequestListener {
       : body
     if (bytes === undefined) return error(404, 'NoSuchKey')
     objects.set(key, stored(bytes))
-    return [200, source ? tag('CopyObjectResult') : '']
+    return [200, source ? tag('CopyObjectResult') : '', { etag: etagOf(stored(bytes)) }]
   }
 
   async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -12,6 +12,7 @@ export interface TestTerminalOptions {
   readonly typed?: string
   readonly isTerminal?: boolean
   readonly folder?: string
+  readonly environment?: Terminal['environment']
   readonly interrupted?: AbortSignal
   /** Gets each printed text at once, for a command that keeps running. */
   readonly onPrint?: (text: string) => void
@@ -41,7 +42,7 @@ export async function runCommand(
     stdoutIsTerminal: options.isTerminal ?? false,
     stderrIsTerminal: options.isTerminal ?? false,
     folder: options.folder ?? process.cwd(),
-    environment: {},
+    environment: options.environment ?? {},
     interrupted: options.interrupted ?? new AbortController().signal,
     print: async text => {
       output.push(Buffer.from(`${printableLines(text)}\n`))

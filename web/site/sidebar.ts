@@ -70,6 +70,7 @@ const running: Floor = {
       ['Browsing data', 'docs/guides/browsing.md'],
       ['Mending, undoing and moving data', 'docs/operating/mending-data.md'],
       ['Erasing a user', 'docs/operating/erasing-a-user.md'],
+      ['Continuous backup', 'docs/operating/continuous-backup.md'],
       ['Backups and recovery', 'docs/operating/recovery.md'],
       ['Monitoring', 'docs/operating/monitoring.md']
     ],

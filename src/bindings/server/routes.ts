@@ -7,9 +7,11 @@ import {
   meshPath,
   peerListPath
 } from '../session/mesh-paths.ts'
+import { backupHealth } from '../backup/health.ts'
 import { sharingHeaders } from '../http/origins.ts'
 import type { Rules } from './rules.ts'
 import type { Settings } from './settings.ts'
+import type { AppBackup } from './types.ts'
 
 export interface RouteParts {
   readonly settings: Settings
@@ -17,6 +19,7 @@ export interface RouteParts {
   readonly authority: string
   readonly keyMadeAtMs?: number | undefined
   readonly takesAllDevices: boolean
+  readonly backup: AppBackup | undefined
   readonly rules: () => Rules
   readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
 }
@@ -50,6 +53,10 @@ export class Routes {
       )
     if (pathname === healthPath)
       return new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
+    if (pathname === `${healthPath}/backup`) {
+      const [status, health] = backupHealth(this.#parts.backup?.status())
+      return Response.json(health, { status, headers: uncached })
+    }
     if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
     if (pathname === peerListPath) return this.#peerList()
     if (this.#knowsOtherData(request))

@@ -2,6 +2,7 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { serveActions } from '../actions/calls.ts'
 import type { ActionServer } from '../actions/types.ts'
+import { withBackup, type UploadsBackup } from '../backup/saved-uploads.ts'
 import { segmentOf, unfolded } from '../files/reference.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
 import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
@@ -38,7 +39,17 @@ export interface Rules {
 
 export function startRules(
   host: RulesHost,
-  { peer, key, uploads }: { readonly peer: Peer; readonly key: string; readonly uploads: string },
+  {
+    peer,
+    key,
+    uploads,
+    backup
+  }: {
+    readonly peer: Peer
+    readonly key: string
+    readonly uploads: string
+    readonly backup?: { readonly uploads: UploadsBackup | undefined } | undefined
+  },
   options: AnyServerOptions
 ): Rules {
   const { origins, onError, onErase, model, teams: declared = model } = options
@@ -73,7 +84,7 @@ export function startRules(
     // A role that may delete an entry may delete its photo.
     mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
     path: paths.files,
-    storage: options.files?.storage ?? folderStorage(uploads),
+    storage: options.files?.storage ?? withBackup(folderStorage(uploads), backup?.uploads),
     login: sessions.login
   })
   const teams =

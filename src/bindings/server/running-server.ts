@@ -5,13 +5,14 @@ import { StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { checkWrites } from '../../store/operations/write-check.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
+import type { UploadsBackup } from '../backup/saved-uploads.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
 import type { AppRules } from '../teams/rules.ts'
 import { NodeServers } from './node-servers.ts'
 import { Routes } from './routes.ts'
 import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
 import type { Settings } from './settings.ts'
-import type { AppServer } from './types.ts'
+import type { AppBackup, AppServer } from './types.ts'
 
 /** The peer of the app, on its folder. */
 export interface Store {
@@ -22,6 +23,7 @@ export interface Store {
   /** False while the folder may have taken the place of a lost volume. */
   readonly takesAllDevices: boolean
   readonly uploads: string
+  readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined
   isHealthy(): boolean
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>
@@ -42,7 +44,7 @@ export class RunningServer {
   #isStopped = false
 
   constructor(host: RulesHost, store: Store, settings: Settings, options: AnyServerOptions) {
-    const { peer, authority, keyMadeAtMs, takesAllDevices } = store
+    const { peer, authority, keyMadeAtMs, takesAllDevices, backup } = store
     this.#host = host
     this.#store = store
     this.#rules = startRules(host, store, options)
@@ -53,6 +55,7 @@ export class RunningServer {
       authority,
       keyMadeAtMs,
       takesAllDevices,
+      backup,
       rules,
       state: () => this.#state()
     })
@@ -64,6 +67,7 @@ export class RunningServer {
     })
     this.app = {
       peer,
+      backup: backup && { status: backup.status, metrics: backup.metrics },
       get files() {
         return rules().files
       },

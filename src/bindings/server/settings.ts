@@ -4,9 +4,11 @@ import process from 'node:process'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
+import type { BackupSettings } from '../../support/bucket.ts'
 import { printable } from '../../support/escape.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { backgroundOptions } from '../jobs/declarations.ts'
+import { backupSettingsOf } from '../backup/options.ts'
 import { declaredRules } from '../teams/rules.ts'
 import type { AnyServerOptions } from './rules.ts'
 
@@ -22,6 +24,7 @@ export interface Settings {
   readonly proxies: readonly string[]
   readonly startAnew: boolean
   readonly folderWaitMs: number
+  readonly backup: BackupSettings | undefined
   readonly logger: Logger
   readonly peer: Partial<PeerOptions>
 }
@@ -42,6 +45,7 @@ const others = [
   'key',
   'join',
   'proxies',
+  'backup',
   'startAnew',
   'folderWaitMs'
 ]
@@ -80,6 +84,11 @@ export function settingsOf(options: AnyServerOptions): Settings {
     ...settings,
     peer,
     folder: resolve(data),
+    backup: backupSettingsOf(options.backup, {
+      variables: process.env,
+      data: resolve(data),
+      key: settings.key
+    }),
     earlierAuthorities: [peer.authority ?? []].flat(),
     logger: peer.logger ?? consoleLogger()
   }

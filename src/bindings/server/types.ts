@@ -1,10 +1,12 @@
 /** The public types of `startServer`. */
 /// <reference types="node" preserve="true" />
 import type { Server } from 'node:http'
+import type { BackupStatus } from '../../store/api/backup.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { ActionServer } from '../actions/types.ts'
+import type { BackupOptions } from '../backup/options.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
 import type { HttpLogin, Nobody } from '../http/options.ts'
@@ -75,6 +77,12 @@ export interface ServerOptions<
    */
   readonly key?: string | undefined
   /**
+   * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. An app without a
+   * store restores itself from there. `false` ignores the variable.
+   * @default the variable `DYNAMESH_BACKUP`, or else none
+   */
+  readonly backup?: string | BackupOptions | false | undefined
+  /**
    * The URLs of servers that have the app's data. If `data` has no store, this app server then
    * stores nothing itself.
    * @default the variable `DYNAMESH_JOIN`, with commas between them
@@ -103,6 +111,22 @@ export interface ServerOptions<
     | undefined
 }
 
+/** The continuous backup of an app. */
+export interface AppBackup {
+  /**
+   * Says how far behind the backup is, and what is wrong with it.
+   *
+   * @example const behindMs = mesh.backup?.status().behindMs
+   */
+  status(this: void): BackupStatus
+  /**
+   * The same as Prometheus text.
+   *
+   * @example const backupMetrics = mesh.backup?.metrics()
+   */
+  metrics(this: void): string
+}
+
 /** The back end of an app. Its functions need no `this`. */
 export interface AppServer<Extra = void, Rules extends AppRules | undefined = undefined> {
   /** Reads and writes all data of the app, as in `peer.collection(...)`. */
@@ -111,6 +135,8 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   readonly files: FilesHandler<Extra>
   /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `model` or `teams`. */
   readonly teams: TeamsOf<Rules>
+  /** Has `status` and `metrics`. It is `undefined` for an app without a continuous backup. */
+  readonly backup?: AppBackup | undefined
   /** Has `erase`, which deletes a user's data, and locks her out. */
   readonly users: UserServer
   /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */

@@ -25,6 +25,10 @@ import type {
 import type { ChangesPage, RangePage } from '../../platforms/nodejs/control/list-pages.ts'
 import type { Durable, KeysPage, KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { RingTools } from '../../platforms/nodejs/control/ring-tools.ts'
+import type { BackupAccess } from '../../platforms/nodejs/stream/server-backup.ts'
+import type { BackupStatus } from '../../store/api/backup.ts'
+
+export type ServerStatus = PeerStatus & { readonly backup?: BackupStatus }
 
 /** Which keys to list. */
 export interface KeyRange {
@@ -61,7 +65,7 @@ export interface Access extends RingTools {
   members(): Promise<readonly MemberInfo[]>
   ring(): Promise<RingInfo>
   place(key: Uint8Array): Promise<KeyPlacement>
-  status(): Promise<PeerStatus>
+  status(): Promise<ServerStatus>
   planChange(change: MembershipChange): Promise<ChangePlan>
   evict(peer: string, options: EvictOptions): Promise<EvictResult>
   revoke(peer: string, signal: AbortSignal): Promise<RevokeResult>
@@ -74,6 +78,8 @@ export type LeaveProgress = Pick<PeerStatus, 'moves' | 'keys'>
 
 /** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {
+  /** `undefined` for a peer without a continuous backup. */
+  backup(): Promise<BackupAccess | undefined>
   export(): AsyncIterable<Uint8Array>
   import(backup: AsyncIterable<Uint8Array>, stale: ImportOptions['stale']): Promise<ImportResult>
   /** Resolves when the peer's process begins to do nothing for that long. */

@@ -3,7 +3,7 @@
  * uploads. They are read in this order, so the backup has the account and the photo of every entry.
  */
 import { createWriteStream } from 'node:fs'
-import { lstat, mkdtemp, open, readdir, rm, stat } from 'node:fs/promises'
+import { lstat, mkdtemp, open, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -11,7 +11,7 @@ import { createGzip } from 'node:zlib'
 import { createTarPacker } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
-import { appNames, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
+import { appNames, savedFilesIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
 import { reasonOf } from '../../support/text.ts'
 import type { LocalAccess } from '../access/access.ts'
 import { checkBackup } from '../report/backup-summary.ts'
@@ -29,10 +29,6 @@ export interface Saving {
 type Write = (chunk: Uint8Array) => Promise<void>
 /** Resolves to false if the file has been deleted meanwhile. */
 type Add = (name: string, file: string) => Promise<boolean>
-
-/** The store is saved by its peer. The others belong to the process, a disk, or unfinished work. */
-const leftOut =
-  /^(server|server\.backup|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
 
 export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
   const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
@@ -86,7 +82,7 @@ async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSum
   const uploads = join(folder, appNames.uploads)
   if ((await unlessMissing(lstat(uploads))) !== undefined) await stat(uploads)
   let files = 0
-  for await (const name of filesIn(folder, '')) {
+  for await (const name of savedFilesIn(folder, '')) {
     const file = join(folder, name)
     // A user may upload a database too, and that is only bytes.
     const isOwn = !name.startsWith(`${appNames.uploads}/`)
@@ -107,18 +103,4 @@ async function addStore(saving: Saving, file: string, add: Add): Promise<number 
   const { copies } = await checkBackup(handle.createReadStream(), terminal, 'saving')
   await add(appNames.restored, file)
   return copies
-}
-
-/** Links are followed, since the uploads may be on another disk. */
-async function* filesIn(root: string, parent: string): AsyncGenerator<string> {
-  const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
-  // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
-  const rank = (name: string): number =>
-    Number(parent + name === appNames.uploads) - Number(name.startsWith('.'))
-  for (const name of names.sort((one, other) => rank(one) - rank(other))) {
-    const path = parent + name
-    const found = leftOut.test(path) ? undefined : await unlessMissing(stat(join(root, path)))
-    if (found?.isDirectory() === true) yield* filesIn(root, `${path}/`)
-    else if (found?.isFile() === true) yield path
-  }
 }

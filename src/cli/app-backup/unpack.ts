@@ -1,18 +1,13 @@
 /** Checks the backup of an app, and unpacks it into an empty folder. */
-import { chown, mkdtemp, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
+import { open, readdir, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import process from 'node:process'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { createTarDecoder, type ParsedTarEntry } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
-import {
-  makeFolder,
-  makePrivateFolder,
-  syncFile,
-  syncFolder
-} from '../../adapters/filesystem/make-folder.ts'
+import { makePrivateFolder, syncFile, syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
+import { fillFolder } from '../../platforms/nodejs/app/filling.ts'
 import { appNames, isContent, labelIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
 import { reasonOf } from '../../support/text.ts'
 import { checkBackup, type BackupSummary } from '../report/backup-summary.ts'
@@ -21,7 +16,6 @@ import { bytesOf } from '../terminal/backup-file.ts'
 import { isKeyOf, type AppSummary } from './summary.ts'
 
 const smallFileBytesMax = 4096
-const draftPrefix = '.restoring-'
 
 /** Reads all of it. Throws `ERR_BACKUP_CORRUPT`. */
 export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
@@ -88,15 +82,8 @@ export async function mustBeEmpty(folder: string): Promise<void> {
   )
 }
 
-/**
- * The files wait in a hidden folder until all are on the disk. The label moves first and the store
- * last, so that no app starts on a part of them: a label without a store counts as a lost volume.
- */
 export async function unpackApp(file: string, folder: string, terminal: Terminal): Promise<void> {
-  await makeFolder(dirname(folder))
-  await makePrivateFolder(folder)
-  const draft = await mkdtemp(join(folder, draftPrefix))
-  try {
+  await fillFolder(folder, async draft => {
     const parents = new Set<string>()
     let files = 0
     for await (const { header, body } of entriesOf(file, terminal)) {
@@ -111,30 +98,8 @@ export async function unpackApp(file: string, folder: string, terminal: Terminal
       terminal.redraw(`restoring: ${++files} files`)
     }
     for (const parent of parents) await syncFolder(parent)
-    await handOver(draft, folder)
     await mustBeEmpty(folder)
-    const rank = (name: string): number =>
-      Number(name === appNames.restored) - Number(name === appNames.label)
-    for (const name of (await readdir(draft)).sort((one, other) => rank(one) - rank(other))) {
-      await rename(join(draft, name), join(folder, name))
-      await syncFolder(folder)
-    }
-    // What a killed restore has left has the key, and may be as large as the backup.
-    for (const name of await readdir(folder))
-      if (name.startsWith(draftPrefix)) await rm(join(folder, name), { recursive: true })
-  } finally {
-    terminal.redraw('')
-    await rm(draft, { recursive: true, force: true })
-  }
-}
-
-/** After a restore by root, the user who owns the folder must be able to start the app. */
-async function handOver(draft: string, folder: string): Promise<void> {
-  const { uid, gid } = await stat(folder)
-  if (process.getuid?.() !== 0 || uid === 0) return
-  // A network disk may refuse it, and has then chosen the owner itself.
-  for (const name of await readdir(draft, { recursive: true }))
-    await chown(join(draft, name), uid, gid).catch(() => undefined)
+  }).finally(() => terminal.redraw(''))
 }
 
 /** Its files. Somebody may have unpacked it and packed it again, as by `tar -cf FILE .`. */

@@ -10,6 +10,7 @@ import { exitCode } from '../outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../report/backup-summary.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import { printableJson } from '../../support/escape.ts'
+import { momentFlags, namesMoment } from '../stream/time.ts'
 import { bytesOf, isOfApp } from '../terminal/backup-file.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -22,23 +23,27 @@ export const restoreCommand: Command = {
     'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing. It says how many values those have kept out, which `dynamesh undo` brings back.',
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
-    'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.'
+    'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.',
+    'With --at in place of FILE, it reads that moment of the continuous backup, from the streams of all its servers, and says which moment it got. --check without a FILE reads the last moment with all files, also while the app runs.'
   ],
-  arguments: [{ name: 'FILE', required: true }],
+  arguments: [{ name: 'FILE', required: false }],
   flags: {
+    ...momentFlags,
     stale: {
       kind: 'text',
       value: 'WHAT',
       help: 'For an old backup: "restore" takes all of it, "skip" only its undelivered writes.'
     },
-    check: { kind: 'switch', help: 'Only check the file; needs no peer.' },
+    check: { kind: 'switch', help: 'Only check the backup; needs no peer.' },
     ...localFlags,
     ...commonFlags
   },
   examples: [
     ['dynamesh restore shop.backup --check', 'is the file intact?'],
     ['dynamesh restore shop.backup --stale restore', 'all of it, whatever its age'],
-    ['dynamesh restore my-app.tar.gz --data data', 'a whole app, into an empty folder']
+    ['dynamesh restore my-app.tar.gz --data data', 'a whole app, into an empty folder'],
+    ['dynamesh restore --check --data data', 'can the continuous backup be restored?'],
+    ["dynamesh restore --at '2 hours ago' --data data", 'a whole app as it was then']
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('FILE') ?? ''
@@ -46,10 +51,15 @@ export const restoreCommand: Command = {
       throw usageError(
         'restore reads a backup twice, first to check it, so it takes a file and not standard input.'
       )
-    const file = namedPath(terminal, name)
     const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
+    if (namesMoment(invocation, name !== '', invocation.switch('check'))) {
+      const { restoreMoment } = await import('../stream/restore-moment.ts')
+      await restoreMoment(invocation, terminal, stale).catch(inFlags)
+      return exitCode.ok
+    }
+    const file = namedPath(terminal, name)
     if (await isOfApp(file)) return restoreApp(file, invocation, terminal)
     let [bytes, bytesDone] = [0, 0]
     const checking = bytesOf(file, length => (bytes += length))

@@ -6,7 +6,6 @@ import process from 'node:process'
 import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
 import { exactMark } from '../../core/text/pasted-text.ts'
-import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { entryOptions } from '../access/secrets.ts'
 import { usageError } from '../invocation/arguments.ts'
@@ -14,6 +13,7 @@ import type { Command, Flags, Invocation } from '../invocation/command.ts'
 import { readConfigFile } from '../start/config-file.ts'
 import { controlClient } from '../access/control/client.ts'
 import { controlServer } from '../../platforms/nodejs/control/server.ts'
+import type { BackedUpPeer } from '../../platforms/nodejs/stream/server-backup.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
 import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
@@ -53,6 +53,11 @@ const configFlags: Flags = {
     kind: 'text',
     value: 'FILE',
     help: "The module that exports the app's model. It is run, and each write of a page is checked by it. Without it, a server takes no write from the pages of an app that has a model."
+  },
+  backup: {
+    kind: 'text',
+    value: 'PLACE',
+    help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join restores itself from it. Default: DYNAMESH_BACKUP.'
   },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
   'ws-port': {
@@ -193,9 +198,16 @@ export const startCommand: Command = {
     if (process.platform !== 'win32') process.umask(0o077)
     // Imported late: reading the flags and printing help need not wait for libp2p.
     const { createPeer } = await import('../../entry/nodejs.ts')
+    const backUp = (await import('../start/backup.ts')).backingUp(
+      invocation,
+      terminal,
+      data,
+      options
+    )
     const peer = await createPeer(options)
     enforce?.(peer)
-    await serve(peer, data, http, invocation, terminal)
+    const backup = await backUp(peer)
+    await serve(Object.assign(peer, { backup }), data, http, invocation, terminal)
     return exitCode.ok
   }
 }
@@ -245,7 +257,7 @@ async function checkedHttpPort(
 }
 
 async function serve(
-  peer: Peer,
+  peer: BackedUpPeer,
   data: string,
   http: HttpPort | undefined,
   invocation: Invocation,
@@ -263,11 +275,12 @@ async function serve(
   })
   if (isJson || tellsNews(invocation)) reportMoves(peer, terminal, isJson, over.signal)
   if (isJson || tellsNews(invocation)) reportEvents(peer, terminal, isJson, over.signal)
+  const stopPeer = (): Promise<void> => (peer.backup ?? peer).stop()
   const operated = operate(peer, data, invocation, terminal, over.signal)
   let control = operated.then(controlled => controlServer(controlled, data))
   await control.catch(async (error: unknown) => {
     over.abort()
-    await peer.stop()
+    await stopPeer()
     throw error
   })
   // The control socket was lost with the folder.
@@ -278,7 +291,7 @@ async function serve(
     })
   })
   let openHttp: OpenHttpPort | undefined
-  const stop = (): Promise<void> => openHttp?.close(() => peer.stop()) ?? peer.stop()
+  const stop = (): Promise<void> => openHttp?.close(stopPeer) ?? stopPeer()
   try {
     openHttp = await http?.open(peer)
     await reportReady(peer, data, terminal, isJson)
@@ -296,10 +309,13 @@ async function serve(
 }
 
 /** A peer that has stopped itself ends the process with a failure, so that it is started again. */
-function untilBroken(peer: Peer): Promise<never> {
+function untilBroken(peer: BackedUpPeer): Promise<never> {
   return new Promise((_resolve, reject) => {
     peer.stopped().subscribe(reason => {
       if (reason?.code === 'ERR_INTERNAL') reject(reason)
+      const { problem } = peer.backup?.status() ?? {}
+      if (problem?.code === 'ERR_STORE_LOCKED' && reason)
+        reject(new StoreError(problem.code, problem.message))
     })
   })
 }

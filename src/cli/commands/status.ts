@@ -4,7 +4,7 @@ import { readLabel } from '../../platforms/nodejs/app/layout.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Access } from '../access/access.ts'
+import type { Access, ServerStatus } from '../access/access.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../../support/escape.ts'
@@ -67,19 +67,22 @@ async function isApp(invocation: Invocation, terminal: Terminal): Promise<boolea
 
 /** One machine is how most apps are meant to run, so that is no warning for them. */
 function warningRows(
-  { warnings }: PeerStatus,
+  { warnings, backup }: ServerStatus,
   isLoneApp: boolean
 ): readonly (readonly [string, string])[] {
   const rows = warnings.map(warning => ['warning', warning] as const)
   if (!isLoneApp) return rows
+  const advice = backup
+    ? 'The backup has the other.'
+    : 'Backups are the only other copy: set DYNAMESH_BACKUP.'
   return [
-    ['copies', 'one, on this machine. Backups are the only other copy: run dynamesh backup daily.'],
+    ['copies', `one, on this machine. ${advice}`],
     ...rows.filter(([, warning]) => !warning.startsWith('Only 1 member stores data'))
   ]
 }
 
 /** A write waits for two servers as soon as there are two. */
-function withWarnings(status: PeerStatus, members: readonly MemberInfo[]): PeerStatus {
+function withWarnings(status: ServerStatus, members: readonly MemberInfo[]): ServerStatus {
   const servers = members.filter(({ durable, partitionsOwned }) => durable && partitionsOwned > 0)
   if (servers.length !== 2) return status
   const warning =
@@ -105,7 +108,14 @@ async function watch(access: Access, isJson: boolean, terminal: Terminal): Promi
   if (!isJson) await terminal.print(`${state}; ${movesText(moves)}`)
 }
 
-function statusText(status: PeerStatus, isLoneApp: boolean): string {
+function backupRows({ backup }: ServerStatus): readonly (readonly [string, ...string[]])[] {
+  if (backup === undefined) return []
+  const { location, state, behindMs, problem } = backup
+  const line = `${state}, ${(behindMs / 1000).toFixed(1)} s behind, in ${location}`
+  return [['backup', line, ...(problem === undefined ? [] : [problem.message])]]
+}
+
+function statusText(status: ServerStatus, isLoneApp: boolean): string {
   const { storage } = status
   const limit = storage.bytesMax === undefined ? '' : ` of at most ${bytesText(storage.bytesMax)}`
   const recovered =
@@ -126,6 +136,7 @@ function statusText(status: PeerStatus, isLoneApp: boolean): string {
       `at most ${Math.round(status.backgroundRecordsPerSecond)} records/s of handoff, moves and repair`
     ],
     ...warningRows(status, isLoneApp),
+    ...backupRows(status),
     ...status.misconduct.map(report => ['misconduct', ...misconductLines(report)] as const),
     ['addresses', ...orDash(status.addresses)],
     ['connections', ...orDash(linkLines(status))],

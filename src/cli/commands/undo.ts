@@ -20,6 +20,7 @@ import { modelFlags, modelOf } from '../model/load-model.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { notDurable } from '../report/not-durable.ts'
 import { typedKey } from '../requests/request-options.ts'
+import { momentFlags, namesMoment } from '../stream/time.ts'
 import { confirm, confirmFlags } from '../terminal/confirm.ts'
 import { namedPath } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -34,12 +35,13 @@ export const undoCommand: Command = {
   summary: 'Bring an entry, a list or a team back to what a backup has.',
   description: [
     'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
-    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone.',
+    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that moment of the continuous backup.',
     'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
-    'A file that such an entry names comes back too, from the archive or from --saved-uploads.'
+    'A file that such an entry names comes back too, from the backup or from --saved-uploads.'
   ],
-  arguments: [{ name: 'FILE', required: true, repeated: true }],
+  arguments: [{ name: 'FILE', required: false, repeated: true }],
   flags: {
+    ...momentFlags,
     key: { kind: 'text', value: 'KEY', help: `One entry, as '["tasks","milk"]', or a plain key.` },
     ...selectionFlags,
     from: { kind: 'text', value: 'ID', help: 'Only ID and those after it.' },
@@ -66,17 +68,21 @@ export const undoCommand: Command = {
     ...commonFlags
   },
   examples: [
+    ["dynamesh undo --at '10 minutes ago' --list tasks --data data", 'a list as it was then'],
     ['dynamesh undo night.tar.gz --list tasks --only-deleted --data data', 'deleted tasks'],
     [`dynamesh undo night.tar.gz --key '["tasks","milk"]' --data data`, 'one entry'],
     ['dynamesh undo first.backup second.backup --collection orders --dry-run', 'in a ring']
   ],
   run: async (invocation, terminal) => {
+    const isMoment = namesMoment(invocation, invocation.words('FILE').length > 0)
     const model = await modelOf(invocation, terminal)
     const target = targetOf(invocation, selectionOf(invocation, model))
     await withAccess(invocation, terminal, async access => {
       const { cluster } = await access.status()
       const saved = new SavedData({ ...target, cluster }, terminal)
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
+      const { openMoment, runningBackup } = await import('../stream/open-moment.ts')
+      if (isMoment) await saved.readMoment((await openMoment(invocation, terminal)).found)
       mustHave(saved, target)
       const options = bulkOptions(invocation, terminal)
       const erased = new ErasedUsers(access, options)
@@ -84,12 +90,15 @@ export const undoCommand: Command = {
         uploads:
           folderOf(invocation, terminal, 'uploads') ?? (await uploadsOf(invocation, terminal)),
         savedUploads: folderOf(invocation, terminal, 'saved-uploads'),
-        archived: saved.uploads
+        archived: saved.uploads,
+        streamed: saved.streamed
       }
       const files = new LostFiles(places, erased)
       const formats = new KeyFormats(model, cluster)
       const planning = { ...target, access, options, terminal, formats, saved, files, erased }
       await undo(invocation, { ...planning, onlyDeleted: invocation.switch('only-deleted') })
+      // This process has written the files, so the server has to look for them.
+      if (files.coming.size > 0) await runningBackup(invocation, terminal)
     })
     return exitCode.ok
   }

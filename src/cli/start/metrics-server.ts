@@ -7,6 +7,8 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import process from 'node:process'
 import { diskSpace } from '../../adapters/filesystem/disk-space.ts'
+import { backupHealth } from '../../bindings/backup/health.ts'
+import type { BackedUpPeer } from '../../platforms/nodejs/stream/server-backup.ts'
 import { metric } from '../../support/prometheus-text.ts'
 import { Monitor } from '../../store/operations/monitor.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -27,7 +29,7 @@ type Answer = readonly [status: number, body: string, type?: string]
 
 /** Throws `ERR_LISTEN`. */
 export async function metricsServer(
-  peer: Peer,
+  peer: BackedUpPeer,
   data: string,
   host: string,
   port: number
@@ -43,9 +45,13 @@ export async function metricsServer(
     if (path === '/metrics')
       return [
         200,
-        monitor.text() + (await machineMetrics(data)),
+        monitor.text() + (peer.backup?.metrics() ?? '') + (await machineMetrics(data)),
         'text/plain; version=0.0.4; charset=utf-8'
       ]
+    if (path === '/health/backup') {
+      const [status, health] = backupHealth(peer.backup?.status())
+      return [status, `${JSON.stringify(health)}\n`, 'application/json']
+    }
     if (path !== '/health' && path !== '/ready')
       return [404, 'There are /metrics, /health and /ready.\n']
     const health = monitor.health()

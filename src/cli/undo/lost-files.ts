@@ -15,6 +15,7 @@ import { isHash, isPath } from '../../bindings/files/reference.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { folderStorage, type FileStorage } from '../../entry/files-server.ts'
 import { appNames } from '../../platforms/nodejs/app/layout.ts'
+import type { SavedFile } from '../../platforms/nodejs/stream/file-bytes.ts'
 import { entriesOf } from '../app-backup/unpack.ts'
 import type { ErasedUsers } from '../entries/erased-users.ts'
 import { reason } from '../terminal/named-file.ts'
@@ -27,6 +28,8 @@ export interface FilePlaces {
   readonly savedUploads: string | undefined
   /** For the path of each upload, the archive that has it. */
   readonly archived: ReadonlyMap<string, string>
+  /** The uploads in the continuous backup. */
+  readonly streamed: ReadonlyMap<string, SavedFile>
 }
 
 export interface Reference {
@@ -62,7 +65,7 @@ export class LostFiles {
   }
 
   async bringBack(terminal: Terminal): Promise<void> {
-    const { archived, savedUploads = '' } = this.#places
+    const { archived, streamed, savedUploads = '' } = this.#places
     const paths = [...this.coming.keys()]
     let done = 0
     const write = async (from: string, bytes: number, body: AsyncIterable<Uint8Array>) => {
@@ -77,8 +80,9 @@ export class LostFiles {
         else await body.pipeTo(new WritableStream())
       }
     for (const path of paths.filter(one => !archived.has(one))) {
-      const file = join(savedUploads, path)
-      await write(path, (await stat(file)).size, createReadStream(file))
+      const [saved, file] = [streamed.get(path), join(savedUploads, path)]
+      if (saved !== undefined) await write(path, saved.bytes, saved.read())
+      else await write(path, (await stat(file)).size, createReadStream(file))
     }
   }
 
@@ -99,8 +103,9 @@ export class LostFiles {
   }
 
   async #isSaved(path: string): Promise<boolean> {
-    const { archived, savedUploads } = this.#places
-    if (archived.has(path) || savedUploads === undefined) return archived.has(path)
+    const { archived, streamed, savedUploads } = this.#places
+    if (archived.has(path) || streamed.has(path)) return true
+    if (savedUploads === undefined) return false
     return (await unlessMissing(stat(join(savedUploads, path))))?.isFile() === true
   }
 

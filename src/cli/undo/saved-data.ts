@@ -12,6 +12,8 @@ import { isAtHand } from '../../core/versions/record-values.ts'
 import { emptyRecord, maximalSiblings, valueBytes } from '../../core/versions/record.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { appNames } from '../../platforms/nodejs/app/layout.ts'
+import type { SavedFile } from '../../platforms/nodejs/stream/file-bytes.ts'
+import type { Found } from '../../platforms/nodejs/stream/restoring.ts'
 import { readBackup } from '../../store/device/backup-reader.ts'
 import { decodeUtf8 } from '../../support/escape.ts'
 import { reasonOf } from '../../support/text.ts'
@@ -44,6 +46,8 @@ export class SavedData {
   readonly wholeLists: Set<string> = new Set()
   /** For the path of each upload, the archive that has it. */
   readonly uploads: Map<string, string> = new Map()
+  /** The uploads in the continuous backup, by their paths. */
+  readonly streamed: Map<string, SavedFile> = new Map()
   /** An operator may know a deleted team only by its name. */
   readonly teamsOfThatName: Set<string> = new Set()
   /** Of the newest backup. */
@@ -64,6 +68,16 @@ export class SavedData {
     } finally {
       this.#terminal.redraw('')
     }
+  }
+
+  async readMoment(found: Found): Promise<void> {
+    const { cluster, moment } = found
+    await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
+      this.#terminal.redraw('')
+    )
+    for (const [name, file] of found.files())
+      if (name.startsWith(`${appNames.uploads}/`))
+        this.streamed.set(name.slice(appNames.uploads.length + 1), file)
   }
 
   /** Counts one more key towards the bound. */
@@ -110,7 +124,8 @@ export class SavedData {
         if (kind !== 'kept' && (hasKey(key) || this.#isOfMembers(key, record)))
           this.#add(key, record)
       }
-      this.#terminal.redraw(`reading: ${(copies += entries.length)} of about ${head.copies} copies`)
+      const total = head.copies > 0 ? ` of about ${head.copies}` : ''
+      this.#terminal.redraw(`reading: ${(copies += entries.length)}${total} copies`)
     }
   }
 

@@ -1,4 +1,4 @@
-/** MinIO at `https://s3.example/files`. */
+/** MinIO at `https://s3.example`, with the buckets `files` and `backups`. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -27,6 +27,7 @@ export async function startBucket(folder: string): Promise<Bucket> {
     pipeline(socket, inner, socket, () => {})
   }).listen(443, router)
   const client = new AwsClient({ ...options, service: 's3', region: 'us-east-1' })
+  assert.ok((await client.fetch(new URL('/backups', options.bucketUrl), { method: 'PUT' })).ok)
   return {
     variables: { KEY_ID: options.accessKeyId, KEY_SECRET: options.secretAccessKey },
     async ask(path, request) {

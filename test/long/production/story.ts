@@ -17,6 +17,7 @@ const password = 'only for this run'
 const machines = new Machines(folder, web)
 const operator = new Operator(folder, machines, ['docs/going-to-production.md', 'docs/growing.md'])
 const devices = await Devices.start(folder, machines)
+const bucket = await startBucket(folder)
 const ledger = new Ledger()
 const uploadFolder = machines.pathOn(web, 'var/lib/my-app/uploads')
 let storedSizes = async (): Promise<readonly number[]> =>
@@ -30,6 +31,7 @@ try {
   await policyAllowsNoMore()
   await deployVoiceNotes()
   await crash()
+  await loseOnlyMachine()
   await backUpAndRestore()
   await grow()
   await loseServer()
@@ -115,7 +117,7 @@ function replace(...addresses: readonly string[]): void {
 }
 
 async function restore(): Promise<void> {
-  await operator.follow('Restore')
+  await operator.follow('Restoring a file')
   await operator.run(proxyCommands())
 }
 
@@ -123,9 +125,13 @@ async function goLive(): Promise<void> {
   machines.add(web)
   // An action that is applied twice then names a user who does not exist.
   operator.edit('server/rules.ts', '() => user', "taker => (taker ?? '') + user")
-  const commands = operator.commands('Go live').join('').trim().split('\n')
+  const commands =
+    operator
+      .commands('Go live')
+      .join('')
+      .match(/.*<<END[^]*?^END$|.+/gm) ?? []
   assert.ok(commands.length <= 10)
-  await operator.run([...commands.slice(0, -2), proxyCommands()].join('\n'))
+  await operator.run([...commands.slice(0, -2), proxyCommands()].join('\n'), bucket.variables)
   ada = await enter('ada', 'signup')
   ben = await enter('ben', 'signup')
   await ben.window.page.goto(await ada.window.invite())
@@ -209,6 +215,20 @@ async function crash(): Promise<void> {
   await audit('kill -9, twice, under open tabs')
 }
 
+async function loseOnlyMachine(): Promise<void> {
+  await whileUsersWork(async () => {
+    assert.match(await operator.follow('Back up'), /^intact +https:/)
+    assert.equal((await fetch(`${url}mesh/health/backup`)).status, 200)
+    replace(web)
+    await operator.follow('Restore')
+    await operator.run(proxyCommands())
+  })
+  await audit('the machine is lost under open tabs, and the app restores itself on a new one')
+  await operator.run('ssh root@$web systemctl stop my-app')
+  assert.match(await operator.follow('Back up'), /^intact /)
+  await operator.run('bash deploy.sh')
+}
+
 async function backUpAndRestore(): Promise<void> {
   const speedUp = await ada.window.slowUploads(50_000)
   await ada.window.addWithPhoto('Paint the door', 'large')
@@ -229,7 +249,7 @@ async function backUpAndRestore(): Promise<void> {
   const writing = async (): Promise<void> => {
     while (!saved.signal.aborted) await write()
   }
-  await Promise.all([operator.follow('Back up').finally(() => saved.abort()), writing()])
+  await Promise.all([operator.follow('A nightly file').finally(() => saved.abort()), writing()])
   assert.ok(isUploading(), 'the upload has ended before the backup')
   await speedUp()
   await ada.window.sees('on the server')
@@ -283,7 +303,7 @@ async function loseServer(): Promise<void> {
   })
   await audit('a server loses its power')
   rmSync(join(operator.app, 'backups'), { recursive: true })
-  await assert.rejects(operator.follow('Back up'), {
+  await assert.rejects(operator.follow('A nightly file'), {
     message: new RegExp(`^Not saved: ${second}.backup$`, 'm')
   })
   const saved = globSync('backups/*/*', { cwd: operator.app }).map(path => basename(path))
@@ -310,7 +330,7 @@ async function stopAppProcess(): Promise<void> {
 }
 
 async function loseAppMachine(): Promise<void> {
-  await operator.follow('Back up')
+  await operator.follow('A nightly file')
   // Only the two servers will have this task.
   const { window } = await enter('ben', 'login')
   await window.add('After the backup')
@@ -330,7 +350,7 @@ async function loseAppMachine(): Promise<void> {
 }
 
 async function loseAllMachines(): Promise<void> {
-  await operator.follow('Back up')
+  await operator.follow('A nightly file')
   await devices.leave(ben.window)
   replace(web, second, third)
   await ledger.work(ada)
@@ -346,7 +366,6 @@ async function loseAllMachines(): Promise<void> {
 }
 
 async function moveToS3(): Promise<void> {
-  const bucket = await startBucket(folder)
   await operator.follow('Files in S3', bucket.variables)
   await operator.run('npm run typecheck; ssh root@$web systemctl stop my-app')
   for (const path of uploads().filter(each => !/^\.(drafts|parts)\//.test(each))) {

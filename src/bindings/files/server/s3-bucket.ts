@@ -2,6 +2,7 @@
  * Requests to a bucket of S3. An answer counts only if it has the form that S3's reference gives,
  * because a proxy's maintenance page and a login page have the status 200 too.
  */
+import { hash } from 'node:crypto'
 import { AwsClient } from 'aws4fetch'
 import { StoreError } from '../../../core/errors.ts'
 import { mediaTypeOf, s3CodeOf, shortText } from '../answers.ts'
@@ -32,7 +33,10 @@ interface Place {
 }
 
 /** S3 answers a copy, and the end of a multipart upload, when it has moved all the bytes. */
-const timeoutMs = { usual: 30_000, ofMove: 600_000 } as const
+const timeoutMs = { usual: 30_000, ofMove: 600_000, ofPut: 10_000 } as const
+/** A `put` gets more time for its bytes, as on a link of this speed. */
+const bytesPerMsMin = 20
+const deletesMax = 1000
 /** A page of a listing has 1,000 keys of at most 1,024 bytes. */
 const answerBytesMax = 4 * 2 ** 20
 /** Errors that say nothing of what the key may do. */
@@ -138,6 +142,55 @@ export class S3Bucket {
   async putEmpty(key: string): Promise<void> {
     const answer = await this.send('PUT', key, { body: '' })
     if (answer.status !== 200 || !(await this.has(key))) throw unexpected(answer)
+  }
+
+  /** False if a condition in `headers` has failed. S3 checks the hash, and a proxy's page has no ETag. */
+  async put(key: string, bytes: Uint8Array, headers: Fields = {}): Promise<boolean> {
+    const response = await this.#fetch(`${this.#url}/${key}`, {
+      method: 'PUT',
+      headers: { ...headers, 'content-type': 'application/octet-stream', ...md5Header(bytes) },
+      body: bytes as Uint8Array<ArrayBuffer>,
+      signal: AbortSignal.timeout(timeoutMs.ofPut + Math.ceil(bytes.length / bytesPerMsMin))
+    })
+    const [{ status }, text] = [response, await shortText(response).catch(unreachable)]
+    if (status === 200 && text === '' && response.headers.has('etag')) return true
+    if (status === 412) return false
+    throw unexpected({ method: 'PUT', status, text })
+  }
+
+  /** All of an object that fits into memory. */
+  async whole(key: string): Promise<Uint8Array | undefined> {
+    const late = new AbortController()
+    const timer = setTimeout(() => late.abort(), timeoutMs.ofPut)
+    const signal = AbortSignal.any([late.signal, AbortSignal.timeout(timeoutMs.ofMove)])
+    const response = await this.#fetch(`${this.#url}/${key}`, { signal }).finally(() =>
+      clearTimeout(timer)
+    )
+    const { status, headers } = response
+    if (status === 200 && headers.has('etag') && mediaTypeOf(response) !== 'text/html')
+      return new Uint8Array(await response.arrayBuffer().catch(unreachable))
+    const text = await shortText(response).catch(unreachable)
+    if (s3CodeOf(text) === 'NoSuchKey') return undefined
+    throw unexpected({ method: 'GET', status, text })
+  }
+
+  /** S3 answers 200 also where it has deleted nothing, and lists the failures. */
+  async deleteAll(keys: readonly string[]): Promise<void> {
+    for (let from = 0; from < keys.length; from += deletesMax) {
+      const { root, folder } = await this.#knownPlace()
+      const objects = keys
+        .slice(from, from + deletesMax)
+        .map(key => (folder + key).replaceAll(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`))
+        .map(key => `<Object><Key>${key}</Key></Object>`)
+      const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`
+      const sent = { query: { delete: '' }, headers: md5Header(body), body }
+      const answer = await this.#send('POST', `${root}/`, sent)
+      if (!isDocument(answer, 'DeleteResult')) throw unexpected(answer)
+      const failure = elementsOf(answer.text, 'Error').find(
+        one => textOf(one, 'Code') !== 'NoSuchKey'
+      )
+      if (failure !== undefined) throw unexpected({ ...answer, text: `<Error>${failure}</Error>` })
+    }
   }
 
   async copy(from: string, to: string): Promise<void> {
@@ -251,6 +304,10 @@ export class S3Bucket {
 function withoutPlus(url: string): string {
   return url.replaceAll('+', '%2B')
 }
+
+const md5Header = (body: Uint8Array | string): Fields => ({
+  'content-md5': hash('md5', body, 'base64')
+})
 
 function withQuery(url: string, query: Fields): string {
   const pairs = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`)

@@ -21,6 +21,7 @@ import {
   parseResult,
   type Plain
 } from '../../../platforms/nodejs/control/plain.ts'
+import type { BackupAccess } from '../../../platforms/nodejs/stream/server-backup.ts'
 
 const noBytes = new Uint8Array()
 
@@ -97,6 +98,11 @@ export async function controlClient(
     },
     compact: async signal => {
       for await (const _ of pagesIn(callLines(socket, 'compact', {}, signal)));
+    },
+    backup: async () => {
+      for await (const line of callLines(socket, 'backup', {}, over))
+        return JSON.parse(line) as BackupAccess
+      return undefined
     },
     export: () => download(socket, 'export', over),
     import: async (backup, stale) =>

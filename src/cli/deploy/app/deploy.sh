@@ -36,6 +36,6 @@ cp /opt/my-app/my-app.service /etc/systemd/system/
 systemctl daemon-reload
 systemctl enable my-app
 systemctl restart my-app
-curl -fs --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:3000/mesh/health ||
+curl -fs --retry 180 --retry-delay 1 --retry-all-errors http://127.0.0.1:3000/mesh/health ||
   { journalctl -u my-app -n 30; exit 1; }
 END

@@ -7,8 +7,11 @@ network=10.0.0.0/24
 # "app status" runs "dynamesh status" beside the app, and "on 10.0.0.2 status" on that server.
 app() { run_as my-app $web "$@"; }
 on() { run_as dynamesh "$@"; }
+# The command gets the variables of the backup, which it needs while the app is stopped.
 run_as() {
-  ssh root@$2 "cd / && runuser -u $1 -- /opt/$1/node_modules/.bin/dynamesh" \
+  ssh root@$2 "cd /; [ ! -f /etc/$1.env ] ||" \
+    "eval \"\$(sed -En 's/^(DYNAMESH|AWS)_/export &/p' /etc/$1.env)\";" \
+    "runuser -u $1 -- /opt/$1/node_modules/.bin/dynamesh" \
     "$(printf '%q ' "${@:3}") --data /var/lib/$1"
 }
 

@@ -80,6 +80,11 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   }
 }
 
+/** True if only a backup can give this folder its data. */
+export async function needsRestore(settings: FolderSettings): Promise<boolean> {
+  return settings.join.length === 0 && !(await contentsOf(settings.folder)).hasData
+}
+
 interface Contents {
   readonly label: AppLabel | undefined
   readonly hasKey: boolean

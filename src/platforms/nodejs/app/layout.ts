@@ -1,5 +1,5 @@
 /** What lies in the folder of an app. The app may keep files of its own there, such as its accounts. */
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { StoreError } from '../../../core/errors.ts'
@@ -11,7 +11,9 @@ export const appNames = {
   uploads: 'uploads',
   label: 'app.json',
   /** The store's part of a backup that was unpacked here. The next start takes it in. */
-  restored: 'server.backup'
+  restored: 'server.backup',
+  /** Lies beside that file if it is of a continuous backup, and says where its streams ended. */
+  origin: 'server.origin'
 } as const
 
 /** False for what an empty folder may have, such as that of a new disk. */
@@ -65,5 +67,30 @@ function fieldsOf(text: string): Record<string, unknown> {
     return Object(JSON.parse(text)) as Record<string, unknown>
   } catch {
     return {}
+  }
+}
+
+/** The store is saved by its peer. The others belong to the process, a disk, or unfinished work. */
+const leftOut =
+  /^(server|server\.(backup|origin)|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
+
+/** The files that a backup takes. Links are followed, since the uploads may be on another disk. */
+export async function* savedFilesIn(
+  root: string,
+  parent: string,
+  skipped?: string
+): AsyncGenerator<string> {
+  const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
+  // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
+  const rank = (name: string): number =>
+    Number(parent + name === appNames.uploads) - Number(name.startsWith('.'))
+  for (const name of names.sort((one, other) => rank(one) - rank(other))) {
+    const path = parent + name
+    const found =
+      path === skipped || leftOut.test(path)
+        ? undefined
+        : await unlessMissing(stat(join(root, path)))
+    if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`)
+    else if (found?.isFile() === true) yield path
   }
 }

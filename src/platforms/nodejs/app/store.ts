@@ -16,18 +16,22 @@ import { endEarlierTickets } from '../../../store/operations/earlier-tickets.ts'
 import { Monitor } from '../../../store/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer.ts'
 import { startPeer } from '../../../store/service/start.ts'
+import type { BackupSettings } from '../../../support/bucket.ts'
 import { markRestored } from '../../../support/restore-mark.ts'
 import { issueTicket } from '../authority.ts'
 import { ringTools } from '../control/ring-tools.ts'
 import { controlServer } from '../control/server.ts'
 import { platformPublishing } from '../platform.ts'
-import { openAppFolder, type AppFolder, type FolderSettings } from './folder.ts'
+import { restoreFolder, takeInUnpacked } from '../stream/restoring.ts'
+import { startBackup, type ServerBackup } from '../stream/server-backup.ts'
+import { needsRestore, openAppFolder, type AppFolder, type FolderSettings } from './folder.ts'
 import { appNames } from './layout.ts'
 import { passWebSocket } from './web-sockets.ts'
 
 export interface StoreSettings extends FolderSettings {
   readonly proxies: readonly string[]
   readonly folderWaitMs: number
+  readonly backup: BackupSettings | undefined
   readonly logger: Logger
   readonly peer: Partial<PeerOptions>
 }
@@ -38,6 +42,7 @@ export interface AppStore extends Pick<
 > {
   readonly peer: Peer
   readonly uploads: string
+  readonly backup: ServerBackup | undefined
   isHealthy(): boolean
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>
@@ -61,6 +66,12 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     innerAddresses = addresses.filter(address => inner.form.test(address))
     return addresses.filter(address => !inner.form.test(address))
   })
+  const streaming = settings.backup && {
+    backup: settings.backup,
+    waitMs: settings.folderWaitMs,
+    warn: (message: string) => logger.warn(message)
+  }
+  if (streaming && (await needsRestore(settings))) await restoreFolder(streaming, settings)
   // Each attempt looks at the folder again, since the process before it may have changed it.
   const [opened, peer] = await onceFree(settings, async () => {
     const found = await openAppFolder(settings)
@@ -68,11 +79,16 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     // The default logger prints only warnings, and this line tells when the folder was empty.
     if (found.isKeyNew && !settings.startAnew)
       logger.warn(
-        `First start: ${folder} now has an empty store and a new key. Keep this folder, and back it up.`
+        `First start: ${folder} now has an empty store and a new key. ` +
+          (streaming
+            ? `Its backup begins in ${streaming.backup.bucket.location}, which had none.`
+            : 'Keep this folder, and back it up.')
       )
     return [found, new PublicPeer(await startPeer(platform, peerOptions(settings, found)))] as const
   })
   const { key, authority, stores, restored } = opened
+  let backup: ServerBackup | undefined
+  const stop = (): Promise<void> => (backup ?? peer).stop()
   try {
     // These have the peer's private key, and all users' data and names.
     for (const name of [appNames.store, appNames.uploads])
@@ -82,7 +98,8 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     const ending = endEarlierTickets(peer).catch(() => undefined)
     if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
     await opened.writeLabel()
-    const control = await controlServer(Object.assign(peer, ringTools(peer)), folder)
+    if (streaming && stores) backup = await startBackup(peer, streaming, folder)
+    const control = await controlServer(Object.assign(peer, ringTools(peer), { backup }), folder)
     const monitor = new Monitor(peer)
     return {
       peer,
@@ -91,13 +108,14 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       keyMadeAtMs: opened.keyMadeAtMs,
       takesAllDevices: opened.takesAllDevices,
       uploads: join(folder, appNames.uploads),
+      backup,
       isHealthy: () => monitor.health().healthy,
       passWebSocket: (...upgrade) =>
         void passWebSocket(...upgrade, stores ? innerAddresses : gatewaysOf(peer)),
-      close: () => control.close(() => (stores ? peer.stop() : leave(peer)))
+      close: () => control.close(() => (stores ? stop() : leave(peer)))
     }
   } catch (error) {
-    await peer.stop()
+    await stop()
     throw error
   }
 }
@@ -154,6 +172,13 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
 
 /** No device is served meanwhile. The file goes last, so a start that is cut off is repeated. */
 async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
+  if (!(await takeInUnpacked(peer, settings))) await importFile(peer, file, settings)
+  await rm(file)
+  await syncFolder(settings.folder)
+  await rm(join(settings.folder, appNames.origin), { force: true })
+}
+
+async function importFile(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
   // Other servers have gone on, and an old backup must not bring back what they have deleted.
   const stale = settings.join.length > 0 ? 'skip' : 'restore'
   const { skipped } = await peer.import(createReadStream(file), { stale })
@@ -165,8 +190,6 @@ async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promis
         'copies are left out. If those servers have lost their data too, restore their backups.'
     )
   await markRestored(peer, { backupAtMs: await madeAtMs(file) })
-  await rm(file)
-  await syncFolder(settings.folder)
 }
 
 async function madeAtMs(file: string): Promise<number | undefined> {

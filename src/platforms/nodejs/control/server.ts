@@ -14,6 +14,7 @@ import { StoreError } from '../../../core/errors.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { MembershipChange } from '../../../store/api/members.ts'
+import type { ServerBackup } from '../stream/server-backup.ts'
 import { plainDetails, toStoreError } from './plain-error.ts'
 import { changesPages, rangePages, type ListPage } from './list-pages.ts'
 import type { RingTools } from './ring-tools.ts'
@@ -73,7 +74,7 @@ export type ControlledPeer = Pick<
   | 'export'
   | 'import'
 > &
-  RingTools
+  RingTools & { readonly backup?: ServerBackup | undefined }
 
 interface Call {
   readonly peer: ControlledPeer
@@ -132,7 +133,9 @@ const OPERATIONS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
   ring: async ({ peer, response }) => sendJson(response, peer.ring()),
   place: async ({ peer, head, response }) =>
     sendJson(response, plainKeyed(peer.place(keyOf(head)))),
-  status: async ({ peer, response }) => sendJson(response, peer.status()),
+  status: async ({ peer, response }) =>
+    sendJson(response, { ...peer.status(), backup: peer.backup?.status() }),
+  backup: streamBackupAccess,
   plan: async ({ peer, head, response }) =>
     sendJson(response, peer.planChange(head['change'] as MembershipChange)),
   evict: async ({ peer, head, signal, response }) =>
@@ -348,6 +351,13 @@ function streamCompaction(call: Call): Promise<void> {
   }
   call.response.flushHeaders()
   return streamPages(call, end())
+}
+
+/** The answer has the backup's secret. Whoever reaches this socket can read all data anyway. */
+async function streamBackupAccess({ peer, response }: Call): Promise<void> {
+  response.flushHeaders()
+  const access = await peer.backup?.access()
+  response.end(access === undefined ? lastLine : `${JSON.stringify(access)}\n${lastLine}`)
 }
 
 async function streamRepair({ peer, head, signal, response }: Call): Promise<void> {

@@ -1,0 +1,49 @@
+/** A backup in a bucket of S3. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import type { Bucket, BucketObject } from '../../support/bucket.ts'
+import { reasonOf } from '../../support/text.ts'
+import { timeOf, type S3Bucket } from '../files/server/s3-bucket.ts'
+
+/** By S3's code of an error. */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [/^NoSuchBucket/, 'The bucket does not exist. Create it, or correct DYNAMESH_BACKUP.'],
+  [/^(InvalidAccessKeyId|SignatureD)/, 'Check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.'],
+  [/^AccessDenied/, 'Allow the key to list the bucket, and to get, put and delete its objects.'],
+  [/Token/, 'The key has ended. Give the option backup a function credentials, which renews it.'],
+  [/Redirect|^AuthorizationHeader|Region/, "Set AWS_REGION to the bucket's region."],
+  [/Full|Quota/, 'The bucket is full. Make room there, and consider a shorter retention.'],
+  [/^RequestTimeTooSkewed/, "Set this machine's clock."],
+  [/^NotImplemented/, 'Use a bucket that has conditional writes (If-None-Match).']
+]
+
+export function s3Objects(s3: S3Bucket, location: string): Bucket {
+  const failed = (cause: unknown): never => {
+    throw bucketError(location, cause)
+  }
+  async function list(prefix: string): Promise<readonly BucketObject[]> {
+    const objects: BucketObject[] = []
+    for await (const object of s3.list(prefix, 'Contents'))
+      objects.push({ name: s3.keyOf(object), storedAtMs: timeOf(object, 'LastModified') })
+    return objects
+  }
+  return {
+    location,
+    create: (name, bytes) => s3.put(name, bytes, { 'if-none-match': '*' }).catch(failed),
+    replace: async (name, bytes) => void (await s3.put(name, bytes).catch(failed)),
+    read: name => s3.whole(name).catch(failed),
+    list: prefix => list(prefix).catch(failed),
+    delete: names => s3.deleteAll(names).catch(failed)
+  }
+}
+
+function bucketError(location: string, cause: unknown): StoreError {
+  const details = isStoreError(cause) ? cause.details : {}
+  const { status, s3Code = '' } = details as { readonly status?: number; readonly s3Code?: string }
+  const [, advice = 'Check DYNAMESH_BACKUP, the key, the network, and that the service runs.'] =
+    ADVICE.find(([codes]) => codes.test(s3Code)) ?? []
+  let root = cause
+  while (root instanceof Error && root.cause !== undefined) root = root.cause
+  const fact =
+    status === undefined ? `cannot be reached (${reasonOf(root)})` : `answers ${status} ${s3Code}`
+  return new StoreError('ERR_IO', `${location} ${fact.trim()}. ${advice}`, { cause, details })
+}

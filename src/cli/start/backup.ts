@@ -1,0 +1,32 @@
+/** `dynamesh start --backup`. */
+import { backupSettingsOf } from '../../bindings/backup/options.ts'
+import { restoreServer } from '../../platforms/nodejs/stream/restoring.ts'
+import { startBackup, type ServerBackup } from '../../platforms/nodejs/stream/server-backup.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { endEarlierTickets } from '../../store/operations/earlier-tickets.ts'
+import type { Invocation } from '../invocation/command.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+/** Checks the settings before the peer starts. The result stops the peer if it throws. */
+export function backingUp(
+  invocation: Invocation,
+  { environment: variables }: Terminal,
+  data: string,
+  { logger }: PeerOptions
+): (peer: Peer) => Promise<ServerBackup | undefined> {
+  const backup = backupSettingsOf(invocation.text('backup'), { variables, data })
+  return async peer => {
+    if (backup === undefined) return undefined
+    const start = { backup, waitMs: 0, warn: (message: string) => logger?.warn(message) }
+    try {
+      if (invocation.list('join').length === 0) await restoreServer(start, peer)
+      // Devices learn of a restore from this, also after a later start.
+      endEarlierTickets(peer).catch(() => undefined)
+      return await startBackup(peer, start)
+    } catch (error) {
+      await peer.stop()
+      throw error
+    }
+  }
+}

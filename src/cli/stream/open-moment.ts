@@ -1,0 +1,58 @@
+/** Finds the moment that a command's flags name. The command reads the bucket by itself. */
+import { backupSettingsOf } from '../../bindings/backup/options.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { findMoment, type Found } from '../../platforms/nodejs/stream/restoring.ts'
+import type { BackupAccess } from '../../platforms/nodejs/stream/server-backup.ts'
+import { dataFolder, localAccess } from '../access/open-access.ts'
+import { usageError } from '../invocation/arguments.ts'
+import type { Invocation } from '../invocation/command.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { timeIn } from './time.ts'
+
+export interface OpenMoment {
+  readonly found: Found
+  readonly location: string
+  /** Is there if the server that writes this backup runs on --data. */
+  readonly running: BackupAccess | undefined
+  /** What the moment may lack. It grows while the moment is read. */
+  readonly gaps: readonly string[]
+}
+
+/** The server first sends what is due. */
+export async function runningBackup(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<BackupAccess | undefined> {
+  if (invocation.has('join')) return undefined
+  try {
+    return await (await localAccess(invocation, terminal)).backup()
+  } catch (error) {
+    if (isStoreError(error) && /^ERR_(NETWORK|WIRE_UNSUPPORTED)$/.test(error.code)) return undefined
+    throw error
+  }
+}
+
+export async function openMoment(invocation: Invocation, terminal: Terminal): Promise<OpenMoment> {
+  const atMs = timeIn(invocation.text('at') ?? 'now', Date.now())
+  const running = invocation.has('backup') ? undefined : await runningBackup(invocation, terminal)
+  const data = dataFolder(invocation, terminal)
+  const backup = backupSettingsOf(running?.options ?? invocation.text('backup'), {
+    variables: terminal.environment,
+    data
+  })
+  if (backup === undefined)
+    throw usageError(
+      `No server with a continuous backup runs on ${data}. Name its folder with --data, or set ` +
+        'DYNAMESH_BACKUP and DYNAMESH_BACKUP_SECRET, or give a FILE.'
+    )
+  const gaps: string[] = []
+  const gap = (message: string): void => {
+    gaps.push(message)
+    terminal.note(`warning: ${message}`)
+  }
+  const [skipsDamage, signal] = [invocation.switch('skip-damaged'), terminal.interrupted]
+  const found = await findMoment(backup, { atMs, skipsDamage, gap, signal })
+  const { location } = running?.status ?? backup.bucket
+  if (found !== undefined) return { found, location, running, gaps }
+  throw new StoreError('ERR_NOT_FOUND', `There is no backup in ${location}. Check its name.`)
+}

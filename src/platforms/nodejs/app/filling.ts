@@ -1,0 +1,60 @@
+/** Puts the files of a restore into the folder of an app. */
+import { chown, cp, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import process from 'node:process'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import {
+  makeFolder,
+  makePrivateFolder,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
+import { appNames } from './layout.ts'
+
+const draftPrefix = '.restoring-'
+
+/**
+ * The files wait in a hidden folder until all are on the disk. The label moves first and the store
+ * last, so that no app starts on a part of them: a label without a store counts as a lost volume.
+ * A file that the folder has already stays, such as an upload on another disk.
+ */
+export async function fillFolder(
+  folder: string,
+  write: (draft: string) => Promise<void>
+): Promise<void> {
+  await makeFolder(dirname(folder))
+  await makePrivateFolder(folder)
+  const draft = await mkdtemp(join(folder, draftPrefix))
+  try {
+    await write(draft)
+    await handOver(draft, folder)
+    await rm(join(folder, appNames.origin), { force: true })
+    const rank = (name: string): number =>
+      Number(name === appNames.restored) - Number(name === appNames.label)
+    for (const name of (await readdir(draft)).sort((one, other) => rank(one) - rank(other))) {
+      const [from, to] = [join(draft, name), join(folder, name)]
+      if ((await unlessMissing(stat(to))) === undefined) await rename(from, to)
+      else
+        await cp(from, to, {
+          recursive: true,
+          force: false,
+          dereference: true,
+          preserveTimestamps: true
+        })
+      await syncFolder(folder)
+    }
+    // What a killed restore has left has the key, and may be as large as the backup.
+    for (const name of await readdir(folder))
+      if (name.startsWith(draftPrefix)) await rm(join(folder, name), { recursive: true })
+  } finally {
+    await rm(draft, { recursive: true, force: true })
+  }
+}
+
+/** After a restore by root, the user who owns the folder must be able to start the app. */
+async function handOver(draft: string, folder: string): Promise<void> {
+  const { uid, gid } = await stat(folder)
+  if (process.getuid?.() !== 0 || uid === 0) return
+  // A network disk may refuse it, and has then chosen the owner itself.
+  for (const name of await readdir(draft, { recursive: true }))
+    await chown(join(draft, name), uid, gid).catch(() => undefined)
+}

@@ -1,0 +1,272 @@
+/** The backup stream of one server, from its start to its stop. */
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { streamWaitMs } from '../../core/limits.ts'
+import { isGone } from '../../core/members/member-status.ts'
+import { setBackupWait } from '../../support/backed-up.ts'
+import type { StreamTimes } from '../../support/bucket.ts'
+import { metric } from '../../support/prometheus-text.ts'
+import type { BackupStatus } from '../api/backup.ts'
+import type { Peer } from '../api/peer.ts'
+import type { Run } from '../engine/run.ts'
+import { atMost, within } from '../runtime/wait.ts'
+import { runOf } from '../service/direct-link.ts'
+import { Alarm } from './alarm.ts'
+import type { Row } from './format.ts'
+import { claimStream, takenOverError, takeoverShares } from './holding.ts'
+import type { Claimant, Tip, Waiting } from './holding.ts'
+import { readNote } from './note.ts'
+import { Problems } from './problems.ts'
+import { Sender } from './sender.ts'
+import { watchCommits } from './stored-rows.ts'
+import { Upkeep, type StreamFiles } from './upkeep.ts'
+
+export interface StreamOptions extends Waiting {
+  readonly times: StreamTimes
+  /** The same only for processes that cannot run at once, as those on one folder of one machine. */
+  readonly place: string
+  readonly files?: StreamFiles | undefined
+}
+
+const isOutage = (error: unknown): boolean =>
+  !isStoreError(error) || error.code === 'ERR_IO' || error.code === 'ERR_QUOTA'
+
+export class BackupStream {
+  readonly problems: Problems
+  readonly #peer: Peer
+  readonly #run: Run
+  readonly #options: StreamOptions
+  readonly #claimant: Claimant
+  readonly #startedAtMs: number
+  readonly #ended = new AbortController()
+  readonly #whole = Promise.withResolvers<void>()
+  readonly #waiters = new Set<() => void>()
+  #sender: Sender | undefined
+  #upkeep: Upkeep | undefined
+  #pieces = 0
+
+  constructor(peer: Peer, options: StreamOptions) {
+    this.#peer = peer
+    this.#run = runOf(peer)
+    this.#options = options
+    const { clock } = options
+    this.#startedAtMs = clock.monotonicMs()
+    this.#claimant = {
+      ...options,
+      self: { holder: peer.peerId, place: options.place, takeoverMs: options.times.takeoverMs },
+      isMember: id => peer.members().some(({ peerId, status }) => peerId === id && !isGone(status))
+    }
+    // A log drops a line that it has had before, and each outage must be told.
+    this.problems = new Problems(clock, message => {
+      const behind = `${Math.round(this.status().behindMs / 1000)} s behind`
+      options.warn(`${message} (${behind} at ${new Date(clock.wallMs()).toISOString()})`)
+    })
+  }
+
+  /** The last piece that the bucket has. */
+  get tip(): Tip | undefined {
+    return this.#sender?.tip
+  }
+
+  /**
+   * Takes a stream, and gives its base a few seconds. If the bucket is away, that goes on in the
+   * background. Throws if the bucket is that of another server, secret or cluster.
+   */
+  async start(): Promise<void> {
+    const [{ clock }, { storage }] = [this.#options, this.#run]
+    try {
+      await this.#claim()
+      await atMost(clock, streamWaitMs, this.#whole.promise)
+    } catch (error) {
+      // Two machines may have restored the same moment, and only one of them may serve it.
+      const isRestored = typeof (await readNote(storage)).origin === 'object'
+      if (isRestored || !(isOutage(error) || this.#mayYetJoin(error))) throw error
+      void this.#claimLater(error)
+    }
+    setBackupWait(this.#peer, () => this.backedUp())
+  }
+
+  /** Adds the row of a file to the next piece. */
+  add(row: Row): void {
+    this.#sender?.add([row])
+  }
+
+  /** Resolves when the bucket has all commits so far, or counts as away. */
+  async backedUp(): Promise<void> {
+    const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush()
+    if (sent === undefined) return
+    const isInTime = await within<true>(this.#options.clock, streamWaitMs, done => {
+      const end = (): void => {
+        this.#waiters.delete(end)
+        done(true)
+      }
+      this.#waiters.add(end)
+      void sent.then(end)
+    })
+    if (isInTime === undefined) this.#away(this.#slowError())
+    // The server that has taken over lacks this work, so nobody may learn of it from this peer.
+    if (this.problems.worst?.code === 'ERR_STORE_LOCKED') await this.#stopPeer()
+  }
+
+  status(): BackupStatus {
+    const gapSinceMs = this.#upkeep?.gapSinceMs ?? this.#startedAtMs
+    const unsent = [this.#sender, this.#options.files].map(part => part?.unsentSinceMs ?? Infinity)
+    const behindMs = this.#options.clock.monotonicMs() - Math.min(gapSinceMs, ...unsent)
+    const problem = this.problems.worst
+    const running = gapSinceMs === Infinity ? 'ok' : 'starting'
+    return {
+      location: this.#options.sealed.bucket.location,
+      state: problem ? 'failing' : this.#ended.signal.aborted ? 'stopped' : running,
+      behindMs: Math.max(Math.round(behindMs), 0),
+      problem
+    }
+  }
+
+  /** As Prometheus text. */
+  metrics(): string {
+    const { behindMs, problem } = this.status()
+    const [behind, failing] = [behindMs / 1000, Number(problem !== undefined)]
+    return [
+      metric('backup_behind_seconds', 'gauge', 'Age of the oldest change not backed up.', behind),
+      metric('backup_failing', 'gauge', '1 while the backup has a problem.', failing),
+      metric('backup_pieces_total', 'counter', 'Pieces sent to the bucket.', this.#pieces),
+      metric('backup_failures_total', 'counter', 'Failed attempts.', this.problems.failures)
+    ].join('')
+  }
+
+  /** Sends the last commits, and lets the next server take over at once. Stop the peer first. */
+  async stop(): Promise<void> {
+    this.#ended.abort()
+    if (this.#sender === undefined) return
+    this.#sender.stop()
+    const end = await atMost(
+      this.#options.clock,
+      streamWaitMs,
+      this.#sender.ended.then(() => true)
+    )
+    if (end === undefined) this.#away(this.#slowError())
+    this.#sender.abandon()
+  }
+
+  /** Sends nothing more, as after a crash. */
+  abandon(): void {
+    this.#ended.abort()
+    this.#sender?.abandon()
+  }
+
+  async #claim(): Promise<void> {
+    const { sealed, warn } = this.#options
+    const { cluster } = this.#peer
+    if ((await sealed.readLabel(cluster)) === undefined && !(await sealed.createLabel(cluster)))
+      await sealed.readLabel(cluster)
+    if (await sealed.createLabel(cluster))
+      warn(
+        `${sealed.bucket.location} ignores If-None-Match, so a server that was only cut off is not ` +
+          'stopped at once when another takes over. Prefer a bucket with conditional writes.'
+      )
+    const tip = await claimStream(this.#claimant, await readNote(this.#run.storage))
+    if (!this.#ended.signal.aborted) this.#hold(tip)
+  }
+
+  /** A new server may start before those that it joins. */
+  #mayYetJoin(error: unknown): boolean {
+    const isAlone = this.#peer.members().every(({ self, durable }) => self || !durable)
+    const isRefused = isStoreError(error) && error.code === 'ERR_STORE_LOCKED'
+    return isRefused && isAlone && this.#run.options.join.length > 0
+  }
+
+  async #claimLater(first: unknown): Promise<void> {
+    const [alarm, { signal }] = [new Alarm(this.#options.clock), this.#ended]
+    signal.addEventListener('abort', () => alarm.ring())
+    for (let error = first; !signal.aborted;) {
+      const isRefused = isStoreError(error) && error.code === 'ERR_STORE_LOCKED'
+      if (isRefused && !this.#mayYetJoin(error)) return this.#giveWay(error)
+      this.#away(error)
+      await alarm.sleep(this.#options.times.takeoverMs * takeoverShares.retry)
+      try {
+        signal.throwIfAborted()
+        return await this.#claim()
+      } catch (next) {
+        error = next
+      }
+    }
+  }
+
+  #hold(tip: Tip): void {
+    const { sealed, times, files } = this.#options
+    const [{ clock }, { storage }] = [this.#options, this.#run]
+    const [peer, problems, { signal }] = [this.#peer, this.problems, this.#ended]
+    const takenOver = (): void => this.#giveWay(takenOverError(sealed.bucket.location))
+    const sender = new Sender(
+      {
+        sealed,
+        clock,
+        times,
+        takenOver,
+        sent: (...piece) => {
+          this.#pieces++
+          if (!signal.aborted) upkeep.sent(...piece)
+          if (problems.has('pieces')) upkeep.bucketIsBack()
+          problems.succeeded('pieces')
+        },
+        failed: error => this.#away(error),
+        dropped: sinceMs => upkeep.noticeGap(sinceMs)
+      },
+      tip
+    )
+    const upkeep: Upkeep = new Upkeep(
+      {
+        claimant: this.#claimant,
+        cluster: peer.cluster,
+        times,
+        storage,
+        sender,
+        problems,
+        files,
+        signal,
+        takenOver,
+        damaged: key => runOf(peer).protocol.damaged(key),
+        becameWhole: this.#whole.resolve
+      },
+      this.#startedAtMs
+    )
+    ;[this.#sender, this.#upkeep] = [sender, upkeep]
+    problems.succeeded('pieces')
+    signal.addEventListener(
+      'abort',
+      watchCommits(storage, rows => sender.add(rows))
+    )
+    peer.addEventListener('storage:lost', ({ detail }) => this.#storageLost(detail.code))
+    void upkeep.run()
+  }
+
+  /** The base of an emptied folder must not take the place of a good one. */
+  #storageLost(code: string): void {
+    this.#upkeep?.noticeGap(this.#options.clock.monotonicMs())
+    if (code !== 'ERR_STORE_EVICTED') return
+    const message = 'The data folder has gone. Start again, on that folder or on an empty one.'
+    this.problems.failed('holding', new StoreError(code, message))
+    void this.stop()
+  }
+
+  #away(error: unknown): void {
+    this.problems.failed('pieces', error)
+    for (const end of this.#waiters) end()
+  }
+
+  #slowError(): StoreError {
+    const { location } = this.#options.sealed.bucket
+    const message = `${location} has not answered in ${streamWaitMs / 1000} seconds. Check the network.`
+    return new StoreError('ERR_IO', message)
+  }
+
+  /** Two servers that do not know each other would both give the next invoice number. */
+  #giveWay(error: unknown): void {
+    this.problems.failed('holding', error)
+    this.abandon()
+    void this.#stopPeer()
+  }
+
+  #stopPeer(): Promise<void> {
+    return this.#peer.stop().catch(() => undefined)
+  }
+}

@@ -1,0 +1,40 @@
+/** Where a backup stream lies: a bucket of S3, or a folder. Its errors say what to do. */
+export interface Bucket {
+  /** For messages. It has no secret. */
+  readonly location: string
+  /** Stores all of the object or none. Resolves to false, and changes nothing, if the name is taken. */
+  create(name: string, bytes: Uint8Array): Promise<boolean>
+  replace(name: string, bytes: Uint8Array): Promise<void>
+  read(name: string): Promise<Uint8Array | undefined>
+  /** The objects below a prefix that ends in a slash, in any order. */
+  list(prefix: string): Promise<readonly BucketObject[]>
+  delete(names: readonly string[]): Promise<void>
+}
+
+export interface BucketObject {
+  readonly name: string
+  /** By the bucket's clock. */
+  readonly storedAtMs: number
+}
+
+export interface StreamTimes {
+  /** A commit that nobody waits for is sent after this time. */
+  readonly delayMs: number
+  /** A server that has sent nothing for so long counts as lost. */
+  readonly takeoverMs: number
+  readonly retentionMs: number
+}
+
+export const streamTimesDefault: StreamTimes = {
+  delayMs: 1500,
+  takeoverMs: 45_000,
+  retentionMs: 7 * 86_400_000
+}
+
+/** The option `backup`, checked. */
+export interface BackupSettings extends StreamTimes {
+  readonly bucket: Bucket
+  readonly secret: string
+  /** The option as JSON, with which a command on this machine reads the same bucket. */
+  readonly asOptions: () => Promise<object>
+}
