@@ -13,6 +13,7 @@ import { isRefusal, type ActionDefinition, type Deciding } from './definition.ts
 import {
   anyJson,
   bytesOf,
+  lostReason,
   refused,
   sentAtMs,
   unknownNoteId,
@@ -26,10 +27,6 @@ const decideAttemptsMax = 5
 const unknownWaitMs = 300_000
 const issuesMax = 5
 const failed = refused('failed', 'The server has failed at this. Nothing was changed.')
-const lost = refused(
-  'abandoned',
-  'The server was restored from a backup, and has lost this request. It may be partly done.'
-)
 
 /** `rounds` counts those of all back ends for this action. */
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
@@ -37,7 +34,7 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   const { definitions, surroundings } = parts
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
-  if (action.lost !== undefined) return lost
+  if (action.lost !== undefined) return refused('abandoned', lostReason)
   if (action.name === '' || bytesOf(action) === undefined)
     return refused('input', 'This has no name, or an input that cannot be stored.')
   if (history.decideFailures >= decideAttemptsMax) return failed

@@ -17,6 +17,7 @@ import { Inbox, isHeld } from './inbox.ts'
 import {
   anyJson,
   isId,
+  lostReason,
   nameLengthMax,
   newId,
   retryIdOf,
@@ -184,7 +185,7 @@ export class PageActions implements Actions {
       const refusal = this.#answers.shown(action.id)?.refusal
       return refusal === undefined || this.#dismissed.has(action.id)
         ? []
-        : { ...action, ...refusal }
+        : { ...action, ...refusal, ...(refusal.reason === lostReason && { isLost: true }) }
     })
     const holdUp = this.#holdUpBy(waiting[0]) ?? this.#errorIfNotOpen(waiting[0])
     this.#show({

@@ -84,6 +84,9 @@ export interface StoredAnswer {
 export const anyJson: Codec<unknown> = json<unknown>()
 export const nameLengthMax = 100
 export const retriesMax = 8
+/** A code of its own would break the apps that switch over all codes, so pages know it by its text. */
+export const lostReason =
+  'The server was restored from a backup, and has lost this request. It may be partly done.'
 const reasonLengthMax = 1000
 const timeDigits = 9
 

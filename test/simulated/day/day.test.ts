@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { sample } from '../../setup/sample.ts'
 import { runDay } from './day.ts'
-import { firstSeedWithRules, firstSeedWithTeams } from './scene.ts'
+import { firstSeedWithRules, firstSeedWithStream, firstSeedWithTeams } from './scene.ts'
 
 test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
   'writes, text, actions and files have one order, one state and one sign-out: seed %i',
@@ -28,6 +28,15 @@ test.each(Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithR
     const { problems, counts } = await runDay(seed)
     expect(problems).toEqual([])
     expect(counts["answer to an order's edit: ok"]).toBeGreaterThan(0)
+  }
+)
+
+test.each(Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithStream))(
+  'a machine that is lost with its disk loses nothing, and nothing is doubled or back: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['stream: a machine is lost']).toBeGreaterThan(0)
   }
 )
 

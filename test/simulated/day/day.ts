@@ -10,6 +10,7 @@ import { inRealm, installRealms } from './realm.ts'
 import { Scene } from './scene.ts'
 import { Servers } from './servers.ts'
 import { Site } from './site.ts'
+import { loseAtLast, streamFaults } from './stream/events.ts'
 import { ChangedPage } from './teams/changed-page.ts'
 import { changeByBackEnd, foundOffice, teamFaults } from './teams/events.ts'
 import { Rights } from './teams/rights.ts'
@@ -59,6 +60,7 @@ async function play(world: World): Promise<void> {
         for (const token of tokensIn(operation.value)) ledger.arrived(ledger.named(token))
         if (scene.hasTeams) rights.stored(operation.key, operation.value)
         if (scene.hasRules) referee.stored(operation.key, operation.value)
+        if (scene.hasStream) servers.invoices.stored(operation.key)
       }
     },
     sent: (from, to, message) => {
@@ -86,6 +88,7 @@ async function play(world: World): Promise<void> {
   kinds.push(['offline', faults.offline])
   if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))
   else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
+  if (scene.hasStream) kinds.push(...Object.entries(streamFaults).filter(() => scene.oneIn(2)))
   const later = (act: () => void): void =>
     scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
   for (let step = 0; step < steps; step++) {
@@ -97,7 +100,13 @@ async function play(world: World): Promise<void> {
     else if (scene.hasTeams && scene.oneIn(4)) changeByBackEnd(world)
     if (!scene.oneIn(3) && fault(world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
+    // Otherwise most of the day would pass without a server.
+    if (scene.hasStream && servers.isChanging && scene.oneIn(2)) await scene.pass(6000)
   }
+  if (scene.hasStream)
+    await loseAtLast(world, () => {
+      for (const device of devices) work(device)
+    })
   scene.isEnding = true
   await endDay(world)
   world.referee.dayEnds()

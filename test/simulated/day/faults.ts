@@ -40,7 +40,7 @@ const signingOut =
 const restore =
   (...what: readonly ('servers' | 'files')[]): Fault =>
   ({ scene, servers, site }, _device, later) => {
-    if (servers.isChanging || servers.isToBeRestored) return false
+    if (scene.hasStream || servers.isChanging || servers.isToBeRestored) return false
     scene.note('', `the ${what.join(' and ')} are backed up`)
     servers.isToBeRestored = true
     const backedUpAtMs = scene.nowMs
@@ -163,7 +163,7 @@ export const faults = {
 
   /** One in three lasts until each user has deleted something, at the end of the day. */
   'servers full'({ scene, servers }, _device, later) {
-    if (servers.isFull) return false
+    if (servers.isFull || (scene.hasStream && servers.isChanging)) return false
     const what = scene.pick(['storage', 'disk'] as const)
     scene.note('', `the ${what} of each server is full`)
     servers.fill(what)

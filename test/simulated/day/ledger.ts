@@ -147,6 +147,21 @@ export class Ledger {
     }
   }
 
+  /** The server's disk is lost. Returns the function to call when a new one has taken the stream in. */
+  diskLost(): () => void {
+    const had = [...this.#stored].filter(({ kind }) => kind !== 'file')
+    const { nowMs } = this.#scene
+    for (const work of had) this.#stored.delete(work)
+    this.crashedAtMs = this.restoredAtMs = nowMs
+    return () => {
+      for (const work of had.filter(each => !this.#stored.has(each))) {
+        this.#scene.count(`only on its device after a loss: ${work.kind}`)
+        this.#scene.note('', `the stream lacks ${work.token}`)
+        work.rolledBackAtMs = nowMs
+      }
+    }
+  }
+
   /** The accepted work that a page of the account knows of, and that the device still owes. */
   awaitedBy(account: Account, page: Viewer): readonly Work[] {
     const { nowMs } = this.#scene
@@ -256,7 +271,8 @@ export class Ledger {
   }
 
   #fateOfMissing(work: Work): string | undefined {
-    if (work.listedUntilMs === Infinity) return 'end: listed as refused'
+    if (work.listedUntilMs === Infinity)
+      return `end: listed as refused${work.rolledBackAtMs === undefined ? '' : ' after a restore'}`
     if (work.isGivenUp === true) return 'end: given up'
     if (this.#isStranded(work))
       return 'excused: text behind an edit that a restore has taken for good'

@@ -26,13 +26,16 @@ export const dayChecks = {
   FALLEN: 'the generation of a user never falls',
   DISAGREE: 'at rest the roster, the lists and the pages show the same members',
   'LET-IN': 'no server stores what a rule of the model forbids',
-  'TURNED-AWAY': 'no edit that the rules allow is refused'
+  'TURNED-AWAY': 'no edit that the rules allow is refused',
+  'TOLD-TOO-SOON': 'a lost machine takes back no number, no mail and no answer'
 } as const
 
 /** In the days before it, all work and all faults are of other kinds, and so meet more often. */
 export const firstSeedWithTeams = 1001
 /** From here on, the one team of a day has a model with rules. */
 export const firstSeedWithRules = 10_000_001
+/** From here on, the app is one machine with a backup stream. Every third day has rules. */
+export const firstSeedWithStream = 20_000_001
 
 export type DayCheck = keyof typeof dayChecks
 
@@ -45,6 +48,7 @@ export class Scene {
   readonly trace: Trace
   readonly hasTeams: boolean
   readonly hasRules: boolean
+  readonly hasStream: boolean
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
   /** How often each kind of work, each fault and each excuse happened. */
@@ -59,7 +63,8 @@ export class Scene {
   constructor(seed: number, tracesMessages: boolean) {
     const random = (this.random = prng(`day ${seed}`))
     this.hasTeams = seed >= firstSeedWithTeams
-    this.hasRules = seed >= firstSeedWithRules
+    this.hasStream = seed >= firstSeedWithStream
+    this.hasRules = this.hasStream ? seed % 3 === 0 : seed >= firstSeedWithRules
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
     this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
     this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()

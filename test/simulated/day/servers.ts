@@ -16,6 +16,8 @@ import type { Process } from '../rules/stage.ts'
 import type { Ledger } from './ledger.ts'
 import { entriesOf, marked, writeFirstEntries } from './model.ts'
 import type { Scene } from './scene.ts'
+import { Invoices } from './stream/invoices.ts'
+import { Machine } from './stream/machine.ts'
 import type { Rights } from './teams/rights.ts'
 
 export class Servers {
@@ -23,6 +25,9 @@ export class Servers {
   onBackEnd: (process: Process) => ActionDefinitions = () => ({})
   /** True from a backup until it is put back. */
   isToBeRestored = false
+  /** On a day with a stream, it is the only server and the only back end. */
+  machine: Machine | undefined
+  readonly invoices: Invoices
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #rights: Rights
@@ -39,11 +44,12 @@ export class Servers {
     this.#scene = scene
     this.#ledger = ledger
     this.#rights = rights
+    this.invoices = new Invoices(scene)
   }
 
   /** The back end that takes requests now. */
   get backEnd(): Process | undefined {
-    return this.#current && this.#scene.stage.process(this.#current)
+    return this.machine?.process ?? (this.#current && this.#scene.stage.process(this.#current))
   }
 
   /** True during a deploy or a restore. The operator does one at a time. */
@@ -82,9 +88,14 @@ export class Servers {
   }
 
   async start(count: number): Promise<void> {
-    this.#servers = await this.#scene.stage.addServers(count)
-    for (const server of this.#servers) this.#tellOfRefusals(server)
-    this.#current = this.#addBackEnd()
+    if (this.#scene.hasStream) {
+      this.machine = new Machine(this.#scene, process => this.#serve(process))
+      this.#servers = [this.machine.id]
+    } else {
+      this.#servers = await this.#scene.stage.addServers(count)
+      for (const server of this.#servers) this.#tellOfRefusals(server)
+      this.#current = this.#addBackEnd()
+    }
     await this.#scene.pass(10_000, () => this.backEnd !== undefined)
     await this.#scene.until(writeFirstEntries((this.backEnd as Process).peer))
   }
@@ -100,6 +111,7 @@ export class Servers {
 
   /** A new back end starts. After `overlapMs` the old one is stopped, or killed. */
   async deploy(overlapMs: number, how: 'stop' | 'kill'): Promise<void> {
+    if (this.machine !== undefined) return this.#restart(this.machine)
     const { cluster } = this.#scene.stage
     const old = this.#current as PeerId
     this.#isChanging = true
@@ -112,6 +124,28 @@ export class Servers {
       await this.#actionServers.get(old)?.stop()
       await cluster.peer(old).stop()
     }
+    this.#isChanging = false
+  }
+
+  /** The ledger of rights is not taken back, so a member who is back fails the day. */
+  async loseMachine(): Promise<void> {
+    const machine = this.machine as Machine
+    this.#isChanging = true
+    this.#isFull = false
+    const replacing = machine.replace(() => restored())
+    // The crash may still have brought writes to the old disk.
+    const restored = this.#ledger.diskLost()
+    this.#servers = [machine.id]
+    await replacing
+    this.#rights.restored()
+    this.#isChanging = false
+  }
+
+  async #restart(machine: Machine): Promise<void> {
+    this.#isChanging = true
+    this.#ledger.crashedAtMs = this.#scene.nowMs
+    this.#scene.count('stream: the process is killed')
+    await machine.restart()
     this.#isChanging = false
   }
 
@@ -169,12 +203,13 @@ export class Servers {
     return new Promise(resolve => this.#scene.after(ms, resolve))
   }
 
+  #serve(process: Process): void {
+    const actions = { submit: this.#submit(process), ...this.onBackEnd(process) }
+    this.#actionServers.set(process.name, this.#scene.stage.serve(process, actions))
+  }
+
   #addBackEnd(): PeerId {
-    const { stage } = this.#scene
-    const backEnd = stage.addBackEnd(process => {
-      const actions = { submit: this.#submit(process), ...this.onBackEnd(process) }
-      this.#actionServers.set(process.name, stage.serve(process, actions))
-    })
+    const backEnd = this.#scene.stage.addBackEnd(process => this.#serve(process))
     this.#tellOfRefusals(backEnd)
     return backEnd
   }
@@ -183,24 +218,27 @@ export class Servers {
     this.#scene.stage.cluster.tellOfRefusals(server, peer => this.#isShut && !this.includes(peer))
   }
 
-  #submit({ peer, surroundings, isOver }: Process) {
+  #submit(process: Process) {
+    const { peer, surroundings, isOver } = process
     const [scene, ledger] = [this.#scene, this.#ledger]
     return defineAction({
       input: z.object({ token: z.string() }),
-      decide: ({ token }) => {
+      decide: async ({ token }) => {
         const work = ledger.named(token)
         if (work === undefined || isOver()) return refuse('Nobody has sent this.')
         scene.note('', `a back end decides on ${token}`)
         ledger.decides(work)
-        if (scene.nowMs >= (work.refusedUntilMs ?? 0)) return token
+        if (scene.nowMs >= (work.refusedUntilMs ?? 0))
+          return { token, invoice: scene.hasStream ? await this.invoices.nextNumber(process) : 0 }
         work.wasRefused = true
         return refuse('It is too early.')
       },
-      apply: async (token, { update, user }) => {
+      apply: async ({ token, invoice }, { update, step, user, id }) => {
         const work = ledger.named(token)
         if (work === undefined || isOver()) return
         scene.note('', `a back end applies ${token}`)
         ledger.applies(work)
+        if (invoice > 0) await step('mail', () => isOver() || this.invoices.mail(id, invoice))
         // A call to another service, such as a mail server.
         await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
         await update(entriesOf(peer, 'bills'), user, marked(token)).catch((error: unknown) => {

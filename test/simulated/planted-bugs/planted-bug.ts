@@ -22,6 +22,8 @@ export interface PlantedBug {
   readonly day?: boolean
   /** True if only a day with teams finds it. */
   readonly teams?: boolean
+  /** True if only a day with a backup stream finds it. */
+  readonly stream?: boolean
   /** True if only a day with the rules of a model finds it. */
   readonly model?: boolean
   /** True for a bug that the runs with rules find (`test/simulated/rules`). */

@@ -20,6 +20,7 @@ import type { PlantedBug } from './planted-bug.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { teamBugs } from './team-bugs.ts'
 import { textBugs } from './text-bugs.ts'
+import { restoreBugs } from './restore-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 
@@ -28,6 +29,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...accessBugs,
   ...deviceBugs,
   ...dayBugs,
+  ...restoreBugs,
   ...teamBugs,
   ...modelBugs,
   ...editBugs,

@@ -20,7 +20,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { firstSeedWithRules, firstSeedWithTeams } from '../day/scene.ts'
+import { firstSeedWithRules, firstSeedWithStream, firstSeedWithTeams } from '../day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
@@ -148,7 +148,13 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
     return isFound
   }
   const first =
-    bug.model === true ? firstSeedWithRules : bug.teams === true ? firstSeedWithTeams : 1
+    bug.stream === true
+      ? firstSeedWithStream
+      : bug.model === true
+        ? firstSeedWithRules
+        : bug.teams === true
+          ? firstSeedWithTeams
+          : 1
   const skipped = values.at === undefined ? first - 1 : 0
   const tried = [...new Set([...seedsFor(bug), ...range.map(seed => seed + skipped)])]
   const caught = await seedThatFinds(planting, bug, tried, control)

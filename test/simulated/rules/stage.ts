@@ -45,8 +45,10 @@ export class Stage {
     return servers
   }
 
-  addBackEnd(program: (process: Process) => unknown): PeerId {
-    const profile = { weight: 0, isEntrance: false }
+  addBackEnd(
+    program: (process: Process) => unknown,
+    profile: PeerProfile = { weight: 0, isEntrance: false }
+  ): PeerId {
     return this.#run(
       this.cluster.admit(() => ({ role: 'operator' }), profile),
       program

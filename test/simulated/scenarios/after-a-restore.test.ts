@@ -174,7 +174,7 @@ describe('actions', () => {
     await restore([phone, backEnd])
     for (const peer of [backEnd, phone, phone]) await comeBack(cluster, peer)
     expect(page.actions.live().snapshot().refused).toMatchObject([
-      { name: 'sign', input: 'Ben', code: 'abandoned' }
+      { name: 'sign', input: 'Ben', code: 'abandoned', isLost: true }
     ])
     expect(applied).toEqual(['Ann signs nothing', 'Ben signs nothing'])
 

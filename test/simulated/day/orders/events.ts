@@ -19,8 +19,11 @@ function giveModel({ scene }: World, server: PeerId, version: Version): void {
   const judge = judgeOf(checkedRules(models[version]), error =>
     scene.found('BROKE', `the check of a write: ${String(error)}`)
   )
-  host.onStart = () => void host.run?.call(async peer => checkWrites(peer, judge)).catch(() => {})
-  host.onStart()
+  const give = (): void =>
+    void host.run?.call(async peer => checkWrites(peer, judge)).catch(() => {})
+  // The one machine gets the model at each start with its teams.
+  if (!scene.hasStream) host.onStart = give
+  give()
 }
 
 export async function openOffice(world: World): Promise<void> {

@@ -49,7 +49,7 @@ export function changeByBackEnd({ scene, site, rights }: World): void {
 }
 
 /** It happens when the servers have stored some of the writes of the next change. */
-const inChange =
+export const inChange =
   (name: string, fault: Fault): Fault =>
   (world, device, later) => {
     const { scene, rights } = world

@@ -86,8 +86,13 @@ export class Rights {
     const saved = new Map(all().map(([team, who]) => [team + who, this.#rowOf(team, who)]))
     return () => {
       for (const [team, who] of all()) this.#show(team, who, saved.get(team + who))
-      for (const user of users) this.#changedAtMs.set(user, this.#scene.nowMs)
+      this.restored()
     }
+  }
+
+  /** All tickets have ended. */
+  restored(): void {
+    for (const user of users) this.#changedAtMs.set(user, this.#scene.nowMs)
   }
 
   /** True if the list of members gives that right now. */

@@ -82,7 +82,7 @@ export const teamSteps = {
     opened.set(screen, await teams.join(link.code))
     scene.count('team call: join')
     const isOnlyWay = rights.waysIn.filter(way => way === ways).length === 1
-    if (wasWithdrawn && isOnlyWay && ledger.restoredAtMs < link.madeAtMs)
+    if (wasWithdrawn && isOnlyWay && (scene.hasStream || ledger.restoredAtMs < link.madeAtMs))
       scene.found('NO-RIGHT', `${account.user} has joined ${link.team} by a withdrawn invitation`)
   },
 

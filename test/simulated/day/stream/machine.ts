@@ -1,0 +1,113 @@
+/** An app on one machine: server and back end in one process, which starts as `startServer` does. */
+import type { PeerId } from '../../../../src/core/identifiers.ts'
+import { readBackup } from '../../../../src/store/device/backup-reader.ts'
+import { endEarlierTickets } from '../../../../src/store/operations/earlier-tickets.ts'
+import { runOf } from '../../../../src/store/service/direct-link.ts'
+import { untilFree } from '../../../../src/store/stream/holding.ts'
+import { Moment } from '../../../../src/store/stream/moment.ts'
+import { writeNote } from '../../../../src/store/stream/note.ts'
+import type { SealedBucket } from '../../../../src/store/stream/sealed-bucket.ts'
+import { BackupStream } from '../../../../src/store/stream/stream.ts'
+import { takeInBlocks } from '../../../../src/store/stream/take-in.ts'
+import { streamTimesDefault } from '../../../../src/support/bucket.ts'
+import { markRestored } from '../../../../src/support/restore-mark.ts'
+import type { Process } from '../../rules/stage.ts'
+import type { Scene } from '../scene.ts'
+import { DayBucket } from './bucket.ts'
+
+/** With the default, a new machine would wait for longer than the day lasts. */
+const times = { ...streamTimesDefault, takeoverMs: 3000 }
+
+export class Machine {
+  readonly bucket: DayBucket
+  id: PeerId
+  readonly #scene: Scene
+  readonly #serve: (process: Process) => void
+  #running: { readonly process: Process; readonly stream: BackupStream } | undefined
+  #started = Promise.withResolvers<void>()
+  /** Is set while the folder is empty, and is called when the stream has filled it. */
+  #onRestored: (() => void) | undefined
+
+  constructor(scene: Scene, serve: (process: Process) => void) {
+    this.#scene = scene
+    this.#serve = serve
+    this.bucket = new DayBucket(scene)
+    this.id = this.#add()
+  }
+
+  /** The process, once it serves devices. */
+  get process(): Process | undefined {
+    return this.#running?.process
+  }
+
+  /** What the operator's monitor says. The promises hold only then. */
+  get isBackedUp(): boolean {
+    return !this.bucket.isAway && this.#running?.stream.status().state === 'ok'
+  }
+
+  /** The process is killed, and starts again on its disk. */
+  restart(): Promise<void> {
+    this.#kill()
+    this.#scene.stage.cluster.start(this.id)
+    return this.#started.promise
+  }
+
+  /** The machine is lost with its disk. A new one has another peer id, and the old address. */
+  async replace(onRestored: () => void): Promise<void> {
+    const { cluster } = this.#scene.stage
+    this.#kill()
+    cluster.departed.add(this.id)
+    this.#onRestored = onRestored
+    this.id = this.#add()
+    await this.#started.promise
+    for (const { peer } of cluster.running())
+      if (peer !== this.id) cluster.network.want(peer, [this.id])
+  }
+
+  #kill(): void {
+    this.#scene.stage.cluster.crash(this.id)
+    this.#running?.stream.abandon()
+    this.#running = undefined
+    this.#started = Promise.withResolvers()
+  }
+
+  #add(): PeerId {
+    const { stage } = this.#scene
+    const id = stage.addBackEnd(process => this.#scene.watch(this.#start(process)), {})
+    stage.cluster.tellOfRefusals(id, () => this.#running === undefined)
+    return id
+  }
+
+  async #start(process: Process): Promise<void> {
+    const { peer, name } = process
+    const sealed = this.bucket.openFor(process)
+    const waiting = {
+      sealed,
+      clock: runOf(peer).clock,
+      waitMs: 10_000,
+      warn: (line: string) => this.#scene.note(name, line)
+    }
+    if (this.#onRestored !== undefined) {
+      await untilFree(waiting)
+      await this.#restore(process, sealed)
+      this.#onRestored()
+      this.#onRestored = undefined
+    }
+    await endEarlierTickets(peer)
+    const stream = new BackupStream(peer, { ...waiting, times, place: name })
+    await stream.start()
+    this.#running = { process, stream }
+    this.#serve(process)
+    this.#scene.note(name, 'serves')
+    this.#started.resolve()
+  }
+
+  async #restore({ peer }: Process, sealed: SealedBucket): Promise<void> {
+    const gap = (line: string): void => this.#scene.found('BROKE', `the stream has a gap: ${line}`)
+    const moment = await Moment.read({ sealed, gap })
+    if (moment === undefined) return gap('it is empty')
+    await takeInBlocks(peer, readBackup(moment.asBackup(peer.cluster, moment.blocksToRestore())))
+    await writeNote(runOf(peer).storage, { origin: moment.origin })
+    await markRestored(peer, { backupAtMs: moment.atMs, isEndOfStream: true })
+  }
+}

@@ -1,0 +1,79 @@
+/** Planted bugs in what a lost machine or a restore must not take. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const foundBy = 'simulated/scenarios/after-a-restore.test.ts'
+
+export const restoreBugs: readonly PlantedBug[] = [
+  {
+    name: 'number-does-not-wait-for-the-bucket',
+    breaks: 'a new machine gives an invoice number again',
+    file: 'bindings/agree/agree.ts',
+    find: 'saved(proposals.length > 0)',
+    replace: 'saved(false)',
+    day: true,
+    stream: true,
+    check: 'TOLD-TOO-SOON'
+  },
+  {
+    name: 'apply-does-not-wait-for-the-bucket',
+    breaks: 'an action that has sent its mail is decided anew',
+    file: 'bindings/actions/action-run.ts',
+    find: 'await backedUp(parts.peer)',
+    replace: '',
+    day: true,
+    stream: true,
+    check: 'TOLD-TOO-SOON'
+  },
+  {
+    name: 'answer-does-not-wait-for-the-bucket',
+    breaks: 'an answered action sends its mail again',
+    file: 'bindings/actions/action-run.ts',
+    find: 'await backedUp(peer)',
+    replace: '',
+    day: true,
+    stream: true,
+    check: 'TOLD-TOO-SOON'
+  },
+  {
+    name: 'spare-copies-are-not-checked',
+    breaks: 'the last second is lost where no screen shows it',
+    file: 'store/outbox/restore-check.ts',
+    find: 'sender.verifySpareCopies()',
+    replace: '',
+    day: true,
+    stream: true,
+    check: 'NOT-ONCE'
+  },
+  {
+    name: 'vanished-team-is-not-listed',
+    breaks: 'the work in a team that a restore has taken goes without a word',
+    file: 'store/outbox/restore-check.ts',
+    find: 'this.#outbox.delivered.missingAtOwners(entry, receipt)',
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'lost-action-is-not-listed',
+    breaks: 'an answered action goes with the backup, without a word',
+    file: 'store/outbox/kept-actions.ts',
+    find: 'lost.length > 0',
+    replace: 'lost.length < 0',
+    foundBy
+  },
+  {
+    name: 'action-overtakes-resent-writes',
+    breaks: 'an action is decided before the lost writes that it needs are back',
+    file: 'store/outbox/waiting-actions.ts',
+    find: 'if (this.isPaused) return true',
+    replace: '',
+    foundBy
+  },
+  {
+    name: 'spare-copy-forgets-other-writers',
+    breaks: 'an entry that was added and deleted after the backup is back',
+    file: 'store/outbox/entry.ts',
+    find: 'others.length > 0',
+    replace: 'others.length < 0',
+    foundBy
+  }
+]
