@@ -282,7 +282,7 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'an erased user leaves nothing under his hash'
     ],
     [
-      'cannot join a restored app by an invitation from its backup',
+      'cannot join by an invitation from the backup file of a restored app',
       'nodejs/teams/ended-rights.test.ts',
       'a restore ends the invitations of its backup'
     ],

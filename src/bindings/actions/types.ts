@@ -38,7 +38,11 @@ export type SentAction<Definitions extends ActionDefinitions = ActionDefinitions
 }[keyof Definitions & string]
 
 export type RefusedAction<Definitions extends ActionDefinitions = ActionDefinitions> =
-  SentAction<Definitions> & NonNullable<ActionAnswer['refusal']>
+  SentAction<Definitions> &
+    NonNullable<ActionAnswer['refusal']> & {
+      /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+      readonly isLost?: boolean
+    }
 
 /**
  * A refused action. `retry` sends its input again, as a new action that takes its place. With the
@@ -53,6 +57,8 @@ export interface ActionProblem<
   readonly action: SentAction<Definitions> & {
     readonly code: RefusalCode | 'stuck'
     readonly reason: string
+    /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+    readonly isLost?: boolean
   }
 }
 

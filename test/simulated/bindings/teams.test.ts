@@ -1,5 +1,6 @@
 /** What few days reach of teams. */
 import { expect, onTestFinished, test } from 'vitest'
+import { aboutId, teamListOf } from '../../../src/bindings/teams/stored.ts'
 import { limitReserveBytesMin } from '../../../src/core/limits.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
 import { markRestored } from '../../../src/support/restore-mark.ts'
@@ -26,6 +27,23 @@ test('after a restore, a user logs in to a full server, and has her teams', asyn
     }
   })
   expect(prefixes).toEqual(['@teams-of:ann', '@team:office', 'notes:office', 'plans:office'])
+})
+
+test.each([
+  [true, 1],
+  [false, 0]
+])('a restore with isEndOfStream %s leaves %i invitations', async (isEndOfStream, left) => {
+  const cluster = await guardedCluster(1)
+  const about = await cluster.ask(ada, async peer => {
+    const teams = serveTeams(peer, rules, { renew: async () => undefined })
+    onTestFinished(() => teams.stop())
+    await teams.found('ann', 'The office', { id: 'office' })
+    await teams.invite('office', 'member')
+    await markRestored(peer, { isEndOfStream })
+    await teams.rename('office', 'The firm')
+    return teamListOf(peer, 'office').get(aboutId)
+  })
+  expect(about.value?.invitations).toHaveLength(left)
 })
 
 test("a back end's call that is cut off is finished, although nobody repeats it", async () => {

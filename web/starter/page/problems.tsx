@@ -41,14 +41,15 @@ export function Problems({ session }: { session: AppSession | undefined }) {
 }
 
 function Problem({ problem }: { problem: SessionProblem }) {
-  const code = problem.kind === 'action' && problem.action.code
+  const action = problem.kind === 'action' ? problem.action : undefined
   // The back ends go on trying a stuck action, and only an operator can end it.
-  const isStuck = code === 'stuck'
-  const isPartlyDone = isStuck || code === 'abandoned'
+  const isStuck = action?.code === 'stuck'
+  const isPartlyDone = isStuck || (action?.code === 'abandoned' && !action.isLost)
 
   // This device has the only copy of what the user wrote.
   const [written] = problem.kind === 'write' ? readableValues(problem.write.values) : []
-  const { title, text = title } = Object(written?.value) as Record<string, unknown>
+  const entered = action?.isLost ? action.input : written?.value
+  const { name, title = name, text = title } = Object(entered) as Record<string, unknown>
 
   async function dismiss() {
     const warning = 'This device has the only copy of the photo. Delete it?'
