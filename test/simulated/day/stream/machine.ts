@@ -108,6 +108,6 @@ export class Machine {
     if (moment === undefined) return gap('it is empty')
     await takeInBlocks(peer, readBackup(moment.asBackup(peer.cluster, moment.blocksToRestore())))
     await writeNote(runOf(peer).storage, { origin: moment.origin })
-    await markRestored(peer, { backupAtMs: moment.atMs, isEndOfStream: true })
+    await markRestored(peer, moment.mark)
   }
 }
