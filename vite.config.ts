@@ -34,6 +34,7 @@ const entries = [
   'agree',
   'actions',
   'derive',
+  'better-auth',
   'tanstack',
   'simulation',
   'conformance'

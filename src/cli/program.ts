@@ -36,6 +36,7 @@ const commands: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['leave', async () => (await import('./commands/leave.ts')).leaveCommand],
   ['evict', async () => (await import('./commands/evict.ts')).evictCommand],
   ['revoke', async () => (await import('./commands/revoke.ts')).revokeCommand],
+  ['accounts', async () => (await import('./commands/accounts.ts')).accountsCommand],
   ['actions', async () => (await import('./commands/actions.ts')).actionsCommand],
   ['backup', async () => (await import('./commands/backup.ts')).backupCommand],
   ['restore', async () => (await import('./commands/restore.ts')).restoreCommand],

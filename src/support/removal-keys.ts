@@ -14,6 +14,11 @@ const unsettledList = '@teams-unsettled'
 /** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
 export const removalMark = '-de1e7e'
 
+/** Ends each value that is written to remove an account or a login. No JSON of a user has it. */
+export const accountRemovalMark = '\n\t\r \n\t\r '
+/** Begins the id of the note that is a sign-up's first write, so a full server refuses it there. */
+export const signUpMark = 'sign-up/'
+
 /** True for the keys in which back ends keep members and erased users, and note a removal. */
 export function isKeyOfRights(key: Uint8Array): boolean {
   const [name, item = new Uint8Array()] = partsOf(key) ?? [key]

@@ -3,12 +3,14 @@
  * account, so each needs those before it.
  */
 import { execFileSync } from 'node:child_process'
-import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
 import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { Tables } from '../../src/bindings/accounts/tables.ts'
+import { accountsStore } from '../../src/cli/access/accounts-store.ts'
+import { controlClient } from '../../src/cli/access/control/client.ts'
 import { BuiltStarter } from '../setup/built-starter.ts'
 import { followCode, Shell, stepsOf } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
@@ -99,8 +101,7 @@ test('a stranger signs up by keyboard, and is shown by name', async () => {
   await ada.page.getByRole('link', { name: 'Ada <L>' }).waitFor()
   await ada.isInstalled()
   expect(ada.complaints).toEqual([])
-  for (const file of ['accounts.db', 'accounts.secret'])
-    expect(statSync(join(app, 'volume', file)).mode & 0o077).toBe(0)
+  expect(globSync('volume/*accounts*', { cwd: app })).toEqual([])
 })
 
 test('scripts are sent as the build has compressed them, and the service worker keeps each once', async () => {
@@ -301,9 +302,12 @@ test('a visit extends the login in the browser too', async () => {
   const context = ada.page.context()
   await ada.page.goto('about:blank')
   const endMs = Date.now() + 2 * dayMs
-  const accounts = new DatabaseSync(join(app, 'volume/accounts.db'), { timeout: 5000 })
-  accounts.prepare('UPDATE session SET expiresAt = ?').run(new Date(endMs).toISOString())
-  accounts.close()
+  const access = await controlClient(join(app, 'volume'), { signal: new AbortController().signal })
+  const tables = new Tables(await accountsStore(access, 'main'), new Map())
+  const expiresAt = new Date(endMs).toISOString()
+  for await (const { id } of tables.find('session', []))
+    await tables.update('session', id, [], row => ({ ...row, expiresAt }))
+  await access.close()
   const cookies = await context.cookies()
   await context.addCookies(cookies.map(cookie => ({ ...cookie, expires: endMs / 1000 })))
 

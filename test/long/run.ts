@@ -27,6 +27,14 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/rules/run.ts',
     shows: 'actions, agree and derived lists keep their promises under faults'
   },
+  'accounts-under-faults': {
+    script: '../simulated/accounts/run.ts',
+    shows: 'an address is taken once, a token is used once, and an ended login stays ended'
+  },
+  accounts: {
+    script: 'accounts/run.ts',
+    shows: 'two sign-ups with one address on two machines make one user, also with a kill -9'
+  },
   day: {
     script: '../simulated/day/run.ts',
     shows: 'writes, text, actions and files of one device have one order, state and sign-out'

@@ -156,7 +156,13 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'bindings/teams/rules.ts',
     'bindings/teams/stored.ts',
     'bindings/users/orders.ts',
-    'bindings/yjs/editions.ts'
+    'bindings/yjs/editions.ts',
+    // It finds and imports accounts by the code that the app uses for them.
+    'support/surroundings.ts',
+    'bindings/accounts/schema.ts',
+    'bindings/accounts/store.ts',
+    'bindings/accounts/tables.ts',
+    'bindings/agree/paxos.ts'
   ]
 }
 

@@ -40,6 +40,7 @@ beforeAll(() => {
   mkdirSync(join(project.folder, 'node_modules', '@types'), { recursive: true })
   for (const name of [
     '@tanstack/db',
+    'better-auth',
     '@types/react',
     'react',
     'react-dom',

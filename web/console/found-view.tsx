@@ -1,4 +1,4 @@
-/** The entries of all lists that have one id, and the teams of the user who has it as her name. */
+/** The entries of all lists that have one id, and the user who has it as her name or address. */
 import { PlainText } from '../view/plain-text.tsx'
 import { useReading } from './command.ts'
 import { useDesk } from './desk.ts'
@@ -22,13 +22,28 @@ export function FoundView({ id }: { readonly id: string }) {
       </div>
       <Problem refused={refused} />
       <Remark text={answer?.gap} />
+      {answer?.account !== undefined && (
+        <section class='panel links' aria-label='Account'>
+          <div class='side-head'>
+            <h2>
+              <PlainText text={answer.account.name} />
+            </h2>
+          </div>
+          <p class='side-link'>
+            <PlainText text={answer.account.email} />
+            <code class='fine'>{answer.account.id}</code>
+          </p>
+        </section>
+      )}
       {answer !== undefined && answer.teams.length > 0 && (
         <TeamLinks title='Teams of this user' teams={answer.teams} />
       )}
       {answer === undefined ? (
         refused === undefined && <p class='view-empty'>Looking in all lists…</p>
       ) : answer.rows.length === 0 ? (
-        <p class='view-empty'>No entry has this id. It must match in whole.</p>
+        answer.account === undefined && (
+          <p class='view-empty'>No entry has this id. It must match in whole.</p>
+        )
       ) : (
         <Rows
           head='list'

@@ -146,6 +146,7 @@ const reference: Floor = {
       ['dynamesh/files', 'docs/reference/calls/files.md'],
       ['dynamesh/yjs', 'docs/reference/calls/yjs.md'],
       ['dynamesh/order', 'docs/reference/calls/order.md'],
+      ['dynamesh/better-auth', 'docs/reference/calls/better-auth.md'],
       ['dynamesh/tanstack', 'docs/reference/calls/tanstack.md'],
       ['dynamesh/agree', 'docs/reference/calls/agree.md'],
       ['dynamesh/derive', 'docs/reference/calls/derive.md'],

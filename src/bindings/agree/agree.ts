@@ -155,7 +155,10 @@ async function proposeFor(
 }
 
 /** The proposal that has gone into the value with this lineage, if any has. */
-function takenOf(proposals: readonly Proposal[], lineage: Lineage): Proposal | undefined {
+export function takenOf<Own extends { readonly ballot: Ballot }>(
+  proposals: readonly Own[],
+  lineage: Lineage
+): Own | undefined {
   const taken = proposals.find(({ ballot }) => includes(lineage, ballot) === true)
   if (taken !== undefined || proposals.every(({ ballot }) => includes(lineage, ballot) === false))
     return taken

@@ -15,7 +15,7 @@ import { json } from '../../store/collections/json-codec.ts'
 import { backoffMs, pause, type Surroundings } from '../../support/surroundings.ts'
 import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
 
-interface State {
+export interface State {
   readonly promised: Ballot
   readonly accepted: Ballot
   readonly value?: unknown
@@ -29,7 +29,7 @@ export interface Round {
   readonly lineage: Lineage
 }
 
-interface Reading {
+export interface Reading {
   readonly state: State
   readonly context: Context | null
 }
@@ -40,37 +40,41 @@ export interface Majority {
   readonly write: { readonly w: number; readonly sloppy: false }
 }
 
+/** How the state of one key is read from a majority, and written to one. */
+export interface StateStore {
+  read(): Promise<Reading>
+  write(state: State, context: Reading['context']): Promise<unknown>
+  newTieBreaker(): string
+}
+
 export interface ProposerParts {
   readonly peer: Peer
   readonly surroundings: Surroundings
   readonly signal: AbortSignal
 }
 
-const empty: State = { promised: [0, ''], accepted: [0, ''] }
+export const empty: State = { promised: [0, ''], accepted: [0, ''] }
 const codec = json<unknown>()
-const authors = new WeakMap<Peer, string>()
+const authors = new WeakMap<object, string>()
 const backoff = { firstMs: 20, longestMs: 2000 }
 
-export function majorityOf(peer: Peer): Majority {
+export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
   // The store lowers it where a key has fewer owners, and then asks them all.
   const count = Math.floor(peer.ring().replicas / 2) + 1
   return { read: { r: count, sloppy: false }, write: { w: count, sloppy: false } }
 }
 
 /** One attempt to change the value of a key. It takes five requests if nobody else tries. */
-export class Proposer<Value> {
+export class Paxos<Value> {
   /** True once a value has been proposed. It may take effect, even if the attempt fails. */
   hasProposed = false
-  readonly #parts: ProposerParts
-  readonly #key: KeyInput
-  readonly #expiresAt: number
+  readonly #parts: Omit<ProposerParts, 'peer'>
+  readonly #store: StateStore
   #prepared: Promise<Reading | undefined> | undefined
 
-  /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
-  constructor(parts: ProposerParts, key: KeyInput, expiresAt = Infinity) {
+  constructor(parts: Omit<ProposerParts, 'peer'>, store: StateStore) {
     this.#parts = parts
-    this.#key = key
-    this.#expiresAt = expiresAt
+    this.#store = store
   }
 
   /**
@@ -110,35 +114,49 @@ export class Proposer<Value> {
   }
 
   async #prepare(guess?: Reading): Promise<Reading | undefined> {
-    const { state, context } = guess ?? (await this.#read())
-    const { peer, surroundings } = this.#parts
-    const author = authors.get(peer) ?? toHex(surroundings.randomBytes(authorBytes))
-    authors.set(peer, author)
-    const tieBreaker = author + toHex(surroundings.randomBytes(6))
+    const { state, context } = guess ?? (await this.#store.read())
+    const tieBreaker = this.#store.newTieBreaker()
     return this.#stands({ ...state, promised: [state.promised[0] + 1, tieBreaker] }, context)
   }
 
   /** Writes a state. Returns what a majority has then, unless that has a higher promise. */
   async #stands(state: State, context: Reading['context']): Promise<Reading | undefined> {
-    const { peer, signal } = this.#parts
-    const options = { ...majorityOf(peer).write, expiresAt: this.#expiresAt, signal }
-    let bytes = codec.encode(state)
-    if (bytes.length > valueBytesMax) bytes = codec.encode({ ...state, lineage: undefined })
-    await peer.put(this.#key, context, bytes, options)
-    const reading = await this.#read()
+    await this.#store.write(state, context)
+    const reading = await this.#store.read()
     return compare(reading.state.promised, state.promised) === 0 ? reading : undefined
-  }
-
-  async #read(): Promise<Reading> {
-    const { peer, signal } = this.#parts
-    const { values, context } = await peer.get(this.#key, { ...majorityOf(peer).read, signal })
-    mustHaveDurableOwners(peer, this.#key)
-    return { state: values.map(stateIn).reduce(merged, empty), context }
   }
 }
 
+/** Paxos on a key whose value is the state, as JSON. */
+export class Proposer<Value> extends Paxos<Value> {
+  /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
+  constructor(parts: ProposerParts, key: KeyInput, expiresAt = Infinity) {
+    const { peer, surroundings, signal } = parts
+    super(parts, {
+      read: async () => {
+        const { values, context } = await peer.get(key, { ...majorityOf(peer).read, signal })
+        mustHaveDurableOwners(peer, key)
+        return { state: values.map(stateIn).reduce(merged, empty), context }
+      },
+      write: (state, context) => {
+        let bytes = codec.encode(state)
+        if (bytes.length > valueBytesMax) bytes = codec.encode({ ...state, lineage: undefined })
+        return peer.put(key, context, bytes, { ...majorityOf(peer).write, expiresAt, signal })
+      },
+      newTieBreaker: () => authorOf(peer, surroundings) + toHex(surroundings.randomBytes(6))
+    })
+  }
+}
+
+/** How all tie-breakers of this proposer begin. */
+export function authorOf(proposer: object, surroundings: Surroundings): string {
+  const author = authors.get(proposer) ?? toHex(surroundings.randomBytes(authorBytes))
+  authors.set(proposer, author)
+  return author
+}
+
 /** A tab is evicted without anybody deciding it, and the promises that it holds go with it. */
-function mustHaveDurableOwners(peer: Peer, key: KeyInput): void {
+export function mustHaveDurableOwners(peer: Pick<Peer, 'place' | 'members'>, key: KeyInput): void {
   const { owners } = peer.place(key)
   const fleeting = peer.members().find(({ peerId, durable }) => !durable && owners.includes(peerId))
   if (fleeting !== undefined)
@@ -150,7 +168,7 @@ function mustHaveDurableOwners(peer: Peer, key: KeyInput): void {
     )
 }
 
-function stateIn(bytes: Uint8Array): State {
+export function stateIn(bytes: Uint8Array): State {
   const state = Object(codec.decode(bytes)) as Partial<State>
   if (isBallot(state.promised) && isBallot(state.accepted)) return state as State
   throw new StoreError(
@@ -159,7 +177,7 @@ function stateIn(bytes: Uint8Array): State {
   )
 }
 
-function merged(a: State, b: State): State {
+export function merged(a: State, b: State): State {
   const order = compare(b.accepted, a.accepted) || Number(a.lineage === undefined)
   const { accepted, value, lineage } = order > 0 ? b : a
   const { promised } = compare(b.promised, a.promised) > 0 ? b : a

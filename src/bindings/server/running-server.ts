@@ -1,7 +1,9 @@
 /** A back end from its start to its stop: the store, the app's rules, and the routes to both. */
+import { createHmac } from 'node:crypto'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { StoreError } from '../../core/errors.ts'
+import { bareToken } from '../../core/text/pasted-text.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { checkWrites } from '../../store/operations/write-check.ts'
 import { pause, realSurroundings } from '../../support/surroundings.ts'
@@ -92,6 +94,7 @@ export class RunningServer {
       attach: server => this.#servers.attach(checkedServer(server)),
       login: (request, extra) => rules().sessions.login(request, extra),
       renew: user => rules().sessions.renew(user),
+      secretFor: purpose => secretOf(store.key, purpose),
       stop: () => (this.#stopping ??= this.#stop())
     }
     this.#stopWithPeer(settings)
@@ -153,6 +156,13 @@ export class RunningServer {
       this.app.stop().catch(() => undefined)
     })
   }
+}
+
+/** The key may come from a file with a line break on one machine, and from a variable on another. */
+function secretOf(key: string, purpose: string): string {
+  if (typeof purpose !== 'string' || purpose === '')
+    throw new StoreError('ERR_OPTIONS', "secretFor needs a purpose, such as 'accounts'.")
+  return createHmac('sha256', bareToken(key)).update(`secret of an app: ${purpose}`).digest('hex')
 }
 
 function checkedServer(server: Server): Server {

@@ -174,6 +174,13 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    */
   renew(this: void, user: string): Promise<void>
   /**
+   * A secret of 64 hexadecimal digits for another library, such as the one that signs cookies. It
+   * follows from the app's key and `purpose`, so all machines have the same, and it needs no backup.
+   *
+   * @example const cookieSecret = mesh.secretFor('accounts')
+   */
+  secretFor(this: void, purpose: string): string
+  /**
    * Lets running actions and jobs end, for up to 20 seconds. Then it closes the WebSockets, and frees the
    * folder. Your own HTTP server stays open, and `/mesh` answers 503.
    *

@@ -4,6 +4,7 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import { utf8 } from '../../support/text.ts'
 import { currentKeys } from '../entries/current-items.ts'
 import { valuesOf } from '../entries/entry-format.ts'
+import { accountAmong, isOfAccounts } from './accounts.ts'
 import type { Found, Overview, Readings, Row } from './questions.ts'
 import { formatOf, isInternal, named, type Store } from './store.ts'
 import { cellOf, shown } from './values.ts'
@@ -36,23 +37,25 @@ export async function listsOf(
   }
 }
 
-/** The plain key of this name, and the item of this name in each list. */
+/** The plain key of this name, the item of this name in each list, and such a user. */
 export async function find(
   store: Store,
   { id, showsInternal }: Readings['find'][0],
   signal: AbortSignal
 ): Promise<Omit<Found, 'teams'>> {
   const { lists, internalLists, gap } = await listsOf(store, signal)
+  const account = await accountAmong(store, internalLists, id)
   const [item, rows] = [utf8(id), [] as Row[]]
   const keys = [...lists, ...(showsInternal ? internalLists : [])]
+    .filter(list => !isOfAccounts(list))
     .map(list => itemKey(utf8(list), item))
     .concat(showsInternal || !isInternal(id) ? [item] : [])
     .filter(key => item.length > 0 && key.length <= keyBytesMax)
   for await (const { key, siblings } of currentKeys(store.access, keys, { signal })) {
     if (valuesOf(siblings).length === 0) continue
-    if (rows.length === foundMax) return { rows, gap: `These are the first ${foundMax}.` }
+    if (rows.length === foundMax) return { rows, account, gap: `These are the first ${foundMax}.` }
     const { values, remark } = shown(formatOf(store, key), siblings)
     rows.push({ ...named(key), cells: [cellOf(values[0])], remark })
   }
-  return { rows, gap }
+  return { rows, account, gap }
 }

@@ -83,7 +83,9 @@ export interface Opened extends Named {
 
 export interface Found {
   readonly rows: readonly Row[]
-  /** The teams of the user who has this name. */
+  /** The user who has this address or id, if the accounts are in the store. */
+  readonly account: Readonly<Record<'id' | 'name' | 'email', string>> | undefined
+  /** The teams of the user who has this name or address. */
   readonly teams: readonly Team[]
   /** Why some rows may be missing. */
   readonly gap: string | undefined

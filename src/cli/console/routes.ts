@@ -61,7 +61,7 @@ function readingsOf(parts: ConsoleParts): Routes<Readings> {
     find: async (question, signal) => {
       const [id, showsInternal] = [question.text('id'), question.flag('showsInternal')]
       const found = await find(parts, { id, showsInternal }, signal)
-      return { ...found, teams: await teamsOfUser(parts, id, signal) }
+      return { ...found, teams: await teamsOfUser(parts, found.account?.id ?? id, signal) }
     },
     team: async (question, signal) => ({
       members: await membersOf(parts, question.text('id'), signal)

@@ -5,6 +5,7 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import { currentKeys, type Current } from '../entries/current-items.ts'
 import { someKeyOf } from '../entries/selection.ts'
+import { mustNotBeOfAccounts } from './accounts.ts'
 import type { Fields } from './fields.ts'
 import type { Table } from './questions.ts'
 import { shapeOf } from './shape.ts'
@@ -19,6 +20,7 @@ const columnsMax = 24
 
 export async function tableOf(store: Store, question: Fields, signal: AbortSignal): Promise<Table> {
   const list = question.has('list') ? question.text('list') : undefined
+  mustNotBeOfAccounts(list)
   const { items, ...page } = await (list === undefined
     ? plainKeys(store, question, signal)
     : itemsOf(store, list, question, signal))

@@ -14,7 +14,7 @@ import { entryOfWrite } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
-/** Rights to the keys under `prefix`; an empty one stands for all keys. */
+/** Rights to the keys under `prefix`; an empty one stands for all keys but the accounts. */
 export interface Grant {
   readonly prefix: Uint8Array
   readonly read: boolean
@@ -39,6 +39,9 @@ export type Right = 'read' | 'write'
 export const SLASH = 0x2f
 const COLON = 0x3a
 const TILDE = 0x7e
+
+/** How the lists of `dynamesh/better-auth` begin. */
+export const accountsPrefix = '@accounts:'
 
 /** `:presence`, without the last colon. */
 export const allRooms: Uint8Array = roomKey(new Uint8Array()).subarray(0, -1)
@@ -130,7 +133,9 @@ export function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly
   const { byPrefix, lengths } = indexOf(grants)
   const name = toMapKey(path)
   const found: Grant[] = []
-  for (let length = 0; length <= path.length; length++) {
+  // A page that may read everything must still get no password hash and no token.
+  const shortest = name.startsWith(accountsPrefix) ? 1 : 0
+  for (let length = shortest; length <= path.length; length++) {
     const [last, next] = [
       length === 0 ? SLASH : path[length - 1],
       length === path.length ? SLASH : path[length]

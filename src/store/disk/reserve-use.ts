@@ -3,17 +3,25 @@
  * of write, the further it may go, so no user can use up the room for her own erasure.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
+import { accountsPrefix } from '../../core/members/grants.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { actionsName, doneWorkPrefixes } from '../../support/action-keys.ts'
-import { isKeyOfRights, removalMark } from '../../support/removal-keys.ts'
+import {
+  accountRemovalMark,
+  isKeyOfRights,
+  removalMark,
+  signUpMark
+} from '../../support/removal-keys.ts'
 
 type Put = Extract<StorageOperation, { type: 'put' }>
 
 const [row, value, tombstone] = [prefixes.row[0], prefixes.value[0], prefixes.tombstone[0]]
 
 const shares = {
+  /** A user must be able to log in, to make room. */
+  login: 3 / 8,
   /** What a running action has done, or the next back end would send its mail again. */
   doneWork: 4 / 8,
   /** The action by which an admin removes a member, or deletes a team. */
@@ -34,6 +42,8 @@ function shareOf(puts: readonly Put[]): number {
   const has = (kind: number | undefined): boolean => puts.some(({ key }) => key[0] === kind)
   const keys = puts.filter(({ key }) => key[0] === row).map(({ key }) => keyOfRow(key))
   if ((keys.length === 0 && !has(value)) || keys.some(isKeyOfRights)) return shares.rights
+  if (keys.some(isKeyOfLogin))
+    return has(tombstone) || puts.some(removesAccount) ? shares.rights : shares.login
   if (has(tombstone)) return shares.delete
   const names = keys.map(ownNameOf).filter(name => name.startsWith(`${actionsName}:`))
   if (names.length === 0) return 0
@@ -47,6 +57,11 @@ function ownNameOf(key: Uint8Array): string {
   const name = partsOf(key)?.[0] ?? key
   return name[0] === 0x40 ? toMapKey(name) : ''
 }
+
+const isKeyOfLogin = (key: Uint8Array): boolean =>
+  ownNameOf(key).startsWith(accountsPrefix) && !toMapKey(key).includes(signUpMark)
+
+const removesAccount = (put: Put): boolean => toMapKey(put.value).includes(accountRemovalMark)
 
 /** An action's id is in the keys of its decision and its answer, and in the value of its inbox. */
 const namesRemoval = (put: Put): boolean =>

@@ -173,8 +173,7 @@ export class LocalView {
     const keys = new Map<string, Uint8Array>()
     for (const name of this.kept.items(range.list))
       if (isIn(span, name)) keys.set(name, fromMapKey(name))
-    for (const key of this.overlay.keys(range.list))
-      if (isIn(span, toMapKey(key))) keys.set(toMapKey(key), key)
+    for (const key of this.overlay.keys(range.list, span)) keys.set(toMapKey(key), key)
     return keys
   }
 

@@ -3,13 +3,14 @@
  * state.
  */
 import type { WholeRecord } from '../../core/versions/record.ts'
+import type { Span } from './spans.ts'
 
 export interface OwnWrites {
   /** The record with the key's own writes on top. It is `confirmed` itself if there are none. */
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord
   has(key: Uint8Array): boolean
-  /** The items of a list that have own writes. */
-  keys(list: Uint8Array): Iterable<Uint8Array>
+  /** The items of a list, or of a span of it, that have own writes. */
+  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array>
 }
 
 export interface Overlay extends OwnWrites {

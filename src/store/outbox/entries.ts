@@ -5,9 +5,9 @@
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
-import { listPrefix } from '../../core/ring/two-part-key.ts'
 import { valueBytes, type WholeRecord } from '../../core/versions/record.ts'
 import type { OwnWrites } from '../local/overlay.ts'
+import { isIn as isInSpan, spanOf, type Span } from '../local/spans.ts'
 import type { OutboxEntry } from './entry.ts'
 import { isStoredStage, nextStages, type EntryState } from './entry-state.ts'
 import type { Asserting } from './invariants.ts'
@@ -223,11 +223,10 @@ export class Entries implements OwnWrites {
    * Also the keys whose writes are too old to show: a watch may still show such a write, and drops
    * it when the outbox is asked about its key.
    */
-  keys(list: Uint8Array): Iterable<Uint8Array> {
-    const prefix = toMapKey(listPrefix(list))
+  keys(list: Uint8Array, span: Span = spanOf({ list })): Iterable<Uint8Array> {
     const keys: Uint8Array[] = []
     for (const [name, entries] of this.#byKey) {
-      const shown = name.startsWith(prefix)
+      const shown = isInSpan(span, name)
         ? entries.find(({ stage }) => stage !== 'refused')
         : undefined
       if (shown !== undefined) keys.push(shown.key)

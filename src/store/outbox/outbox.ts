@@ -18,6 +18,7 @@ import { isInboxKey } from '../../support/inbox-key.ts'
 import type { CheckedRequestOptions } from '../input/options.ts'
 import type { Answer } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
+import type { Span } from '../local/spans.ts'
 import { inSteps, writesPerStep } from '../runtime/time-slice.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { noteBackupDots } from './backup-dots.ts'
@@ -421,8 +422,8 @@ export class Outbox implements Overlay, SendingOutbox {
     return this.entries.has(key)
   }
 
-  keys(list: Uint8Array): Iterable<Uint8Array> {
-    return this.entries.keys(list)
+  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array> {
+    return this.entries.keys(list, span)
   }
 
   /**

@@ -29,6 +29,7 @@ export const entries = [
   'entry/actions',
   'entry/derive',
   'entry/order',
+  'entry/better-auth',
   'entry/tanstack',
   'entry/http',
   'entry/testing'

@@ -55,6 +55,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   actions: () => functionSections('entry/actions'),
   derive: () => functionSections('entry/derive'),
   order: () => functionSections('entry/order'),
+  'better-auth': () => functionSections('entry/better-auth'),
   tanstack: () => functionSections('entry/tanstack'),
   http: () => functionSections('entry/http'),
   testing: () => functionSections('entry/testing'),

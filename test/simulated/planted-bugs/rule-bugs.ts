@@ -41,6 +41,22 @@ export const ruleBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'sign-up-does-not-fence-its-rival',
+    breaks: 'two users get one address',
+    file: 'bindings/accounts/tables.ts',
+    find: 'id !== row.id && hasThem((await other.fence())?.row)',
+    replace: 'id > row.id && hasThem((await other.read())?.row)',
+    foundBy: 'simulated/accounts/accounts.test.ts'
+  },
+  {
+    name: 'deleted-row-has-no-ballot',
+    breaks: 'a used token or an ended login comes back',
+    file: 'bindings/accounts/register.ts',
+    find: 'if (expiresAt !== undefined) return []',
+    replace: 'if (expiresAt !== 0) return []',
+    foundBy: 'nodejs/accounts/late-writes.test.ts'
+  },
+  {
     name: 'one-clock-expires',
     breaks: 'a server with a wrong date deletes values that have not expired',
     file: 'protocol/membership/server-clocks.ts',

@@ -21,7 +21,7 @@ export async function startApp() {
     // In production, an empty folder may be a lost volume.
     startAnew: isDevelopment || undefined
   })
-  // The accounts are in the folder too, which another process may hold until the server has started.
+  // The accounts are in the store, so the login opens once the server has started.
   const login = starting.then(openLogin)
   const routes = Router().use((await login).routes)
   return { mesh: await starting, routes }

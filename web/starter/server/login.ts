@@ -1,38 +1,25 @@
-/** Accounts with passwords, by Better Auth. They are in the data folder, so a backup has them. */
-import { randomBytes } from 'node:crypto'
-import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
+/** Accounts with passwords, by Better Auth. They are in the store, so a backup has them. */
 import { betterAuth, type BetterAuthOptions } from 'better-auth'
 import { createAuthMiddleware } from 'better-auth/api'
-import { getMigrations } from 'better-auth/db/migration'
 import { toNodeHandler } from 'better-auth/node'
 import { isStoreError } from 'dynamesh'
+import { dynameshAdapter } from 'dynamesh/better-auth'
 import { collectionsOf } from 'dynamesh/teams'
 import { Router, text } from 'express'
 import { model, nameLengthMax } from '../model.ts'
 import { loginPages } from './login-pages.ts'
 import type { Mesh } from './rules.ts'
 import { sampleLogin } from './sample-login.ts'
-import { data, isDevelopment, origin } from './settings.ts'
-
-/** Development has accounts of its own, so its sample users never reach production. */
-const accounts = `${data}/${isDevelopment ? 'dev-accounts' : 'accounts'}`
+import { isDevelopment, origin } from './settings.ts'
 
 export async function openLogin(mesh: Mesh) {
-  const database = new DatabaseSync(`${accounts}.db`, { timeout: 5000 })
-  // Otherwise the bytes of a deleted account would stay in the file.
-  database.exec('PRAGMA secure_delete = ON')
-  chmodSync(`${accounts}.db`, 0o600)
   const options: BetterAuthOptions = {
     baseURL: origin,
-    database,
-    secret: secretIn(`${accounts}.secret`),
+    // Development has accounts of its own, so its sample users never reach production.
+    database: dynameshAdapter(mesh, { name: isDevelopment ? 'development' : 'main' }),
+    secret: process.env['BETTER_AUTH_SECRET'] || mesh.secretFor('accounts'),
     emailAndPassword: { enabled: true },
     rateLimit: { enabled: true },
-    // An open page goes on without its cookie, until `renew` makes it show that again.
-    databaseHooks: {
-      session: { delete: { after: ({ userId }) => mesh.renew(userId).catch(console.error) } }
-    },
     hooks: {
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
@@ -41,7 +28,6 @@ export async function openLogin(mesh: Mesh) {
       })
     }
   }
-  await (await getMigrations(options)).runMigrations()
   const auth = betterAuth(options)
 
   const routes = Router()
@@ -74,10 +60,4 @@ async function welcome({ peer, teams }: Mesh, user: string, name: string) {
     const isDeleted = isStoreError(error) && error.code === 'ERR_NOT_FOUND'
     if (!isDeleted) throw error
   })
-}
-
-function secretIn(file: string) {
-  if (!existsSync(file) || readFileSync(file).length === 0)
-    writeFileSync(file, randomBytes(32).toString('hex'), { mode: 0o600, flush: true })
-  return readFileSync(file, 'utf8')
 }

@@ -1,0 +1,46 @@
+/** Finds the indexes, foreign keys and expiries in the tables that Better Auth and its plugins declare. */
+import type { BetterAuthOptions } from 'better-auth'
+import { getAuthTables } from 'better-auth/db'
+import type { Index, Reference, Schema, Table } from './schema.ts'
+
+/** Logins search by these fields, although their tables declare no index for them. */
+const searched: Readonly<Record<string, readonly string[]>> = {
+  account: ['accountId'],
+  deviceCode: ['deviceCode', 'userCode'],
+  walletAddress: ['address']
+}
+
+export function schemaOf(options: BetterAuthOptions): Schema {
+  const tables = getAuthTables(options)
+  const storedName = (table: string, field: string): string =>
+    tables[table]?.fields[field]?.fieldName ?? field
+  const keepsSessions = options.session?.preserveSessionInDatabase === true
+  const keepsTokens = options.verification?.disableCleanup === true
+  const schema = new Map<string, Table>()
+  for (const [table, { fields, indexes: compound = [] }] of Object.entries(tables)) {
+    const indexes = new Map<string, Index>()
+    const addIndex = (names: readonly string[], isUnique = false): void => {
+      if (isUnique || !indexes.has(names.join()))
+        indexes.set(names.join(), { fields: names.map(name => storedName(table, name)), isUnique })
+    }
+    const references: Reference[] = []
+    for (const [name, { unique, index, references: target }] of Object.entries(fields)) {
+      const isSearched =
+        unique === true || index === true || searched[table]?.includes(name) === true
+      if (name !== 'id' && (isSearched || target !== undefined)) addIndex([name], unique)
+      const onDelete = target?.onDelete ?? 'cascade'
+      if (target === undefined || (onDelete !== 'cascade' && onDelete !== 'set null')) continue
+      const to = { table: target.model, field: storedName(target.model, target.field) }
+      references.push({ field: storedName(table, name), to, onDelete })
+    }
+    for (const { fields: names, unique } of compound) {
+      addIndex(names, unique)
+      // In SQL, such an index also serves a search by its first field.
+      addIndex(names.slice(0, 1))
+    }
+    const expires = table === 'session' ? !keepsSessions : table === 'verification' && !keepsTokens
+    const expiry = expires ? storedName(table, 'expiresAt') : undefined
+    schema.set(table, { indexes: [...indexes.values()], references, expiry })
+  }
+  return schema
+}

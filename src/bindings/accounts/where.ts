@@ -1,0 +1,79 @@
+/** The conditions and the order of a query. */
+import type { Row } from './schema.ts'
+
+export interface Condition {
+  readonly field: string
+  readonly value: unknown
+  readonly operator?: Operator | undefined
+  readonly connector?: 'AND' | 'OR' | undefined
+  readonly mode?: 'sensitive' | 'insensitive' | undefined
+}
+
+/** A row must meet all conditions without `OR`, and one of those with it. */
+export type Where = readonly Condition[]
+
+type Operator =
+  | 'eq'
+  | 'ne'
+  | 'lt'
+  | 'lte'
+  | 'gt'
+  | 'gte'
+  | 'in'
+  | 'not_in'
+  | 'contains'
+  | 'starts_with'
+  | 'ends_with'
+
+const tests: Readonly<Record<Operator, (held: unknown, given: unknown) => boolean>> = {
+  eq: (held, given) => held === given,
+  ne: (held, given) => held !== given,
+  lt: (held, given) => order(held, given) < 0,
+  lte: (held, given) => order(held, given) <= 0,
+  gt: (held, given) => order(held, given) > 0,
+  gte: (held, given) => order(held, given) >= 0,
+  in: (held, given) => [given].flat().includes(held),
+  not_in: (held, given) => ![given].flat().includes(held),
+  contains: (held, given) => String(held).includes(String(given)),
+  starts_with: (held, given) => String(held).startsWith(String(given)),
+  ends_with: (held, given) => String(held).endsWith(String(given))
+}
+
+export const isAlternative = ({ connector }: Condition): boolean => connector === 'OR'
+
+export function fits(row: Row, where: Where): boolean {
+  const alternatives = where.filter(isAlternative)
+  return (
+    where.every(condition => isAlternative(condition) || meets(row, condition)) &&
+    (alternatives.length === 0 || alternatives.some(condition => meets(row, condition)))
+  )
+}
+
+function meets(row: Row, { field, value, operator = 'eq', mode }: Condition): boolean {
+  const held = row[field] ?? null
+  // A token that a request lacks must not find the rows without one.
+  if (value === undefined) return false
+  if (value === null) return operator === (held === null ? 'eq' : 'ne')
+  // As in SQL, an empty field is neither equal to a value nor different from it.
+  if (held === null) return false
+  return mode === 'insensitive'
+    ? tests[operator](folded(held), folded(value))
+    : tests[operator](held, value)
+}
+
+export function folded(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(folded)
+  return typeof value === 'string' ? value.toLowerCase() : value
+}
+
+/** Empty fields come first. */
+export function order(a: unknown = null, b: unknown = null): number {
+  if (a === null || b === null) return Number(b === null) - Number(a === null)
+  return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
+}
+
+/** The values that a field must have one of, if the condition names them. */
+export function valuesOf({ operator = 'eq', value }: Condition): readonly unknown[] | undefined {
+  if (operator === 'in') return [value].flat()
+  return operator === 'eq' && value !== null ? [value] : undefined
+}

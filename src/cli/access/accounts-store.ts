@@ -1,0 +1,57 @@
+/** The accounts of an app, through a command's way to the ring. */
+import { basicSchema, userTable } from '../../bindings/accounts/schema.ts'
+import {
+  checkedName,
+  type AccountsPeer,
+  type Item,
+  type Store
+} from '../../bindings/accounts/store.ts'
+import { Tables } from '../../bindings/accounts/tables.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import type { KeyPart } from '../../store/api/keys.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { realSurroundings } from '../../support/surroundings.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import type { Access } from './access.ts'
+
+/** What an operator is shown of a user. A plugin's further fields may be secret. */
+export interface Account {
+  readonly id: string
+  readonly name: string
+  readonly email: string
+}
+
+export async function accountsStore(access: Access, name: string): Promise<Store> {
+  const ring = await access.ring()
+  const peer: AccountsPeer = {
+    ring: () => ring,
+    get: (key, options) => access.get(keyBytes(key), options),
+    put: (key, context, value, { expiresAt, ...options }) =>
+      access.put(keyBytes(key), context ?? undefined, utf8(value), {
+        ...options,
+        ...(Number.isFinite(expiresAt) && { expiresAt })
+      }),
+    delete: (key, context, options) => access.delete(keyBytes(key), context, options),
+    range: async (list, { from, to, ...options }) => {
+      const entries: (Item & { readonly item: Uint8Array })[] = []
+      const range = { ...options, from: bytesOf(from), to: bytesOf(to) }
+      for await (const { items } of access.range(utf8(list), range))
+        entries.push(...items.map(each => ({ ...each, itemText: textOf(each.item) })))
+      const last = entries.length === options.limit ? entries.at(-1)?.item : undefined
+      return { entries, next: last && concatBytes(last, Uint8Array.of(0)) }
+    }
+  }
+  return { peer, surroundings: realSurroundings, name: checkedName(name) }
+}
+
+/** The user who has this address, in any letter case, or this id. */
+export async function findAccount(store: Store, typed: string): Promise<Account | undefined> {
+  const user = await new Tables(store, basicSchema).first(userTable, [
+    { field: 'email', value: typed.trim(), mode: 'insensitive', connector: 'OR' },
+    { field: 'id', value: typed, connector: 'OR' }
+  ])
+  return user && { id: user.id, name: String(user['name']), email: String(user['email']) }
+}
+
+const bytesOf = (part: KeyPart | undefined): Uint8Array | undefined =>
+  typeof part === 'string' ? utf8(part) : (part as Uint8Array | undefined)

@@ -1,0 +1,32 @@
+/** The users of `dynamesh/better-auth`. Their lists have hashes and tokens, so no table shows them. */
+import { StoreError } from '../../core/errors.ts'
+import { accountsPrefix } from '../../core/members/grants.ts'
+import { accountsStore, findAccount, type Account } from '../access/accounts-store.ts'
+import type { Store } from './store.ts'
+
+export const isOfAccounts = (list: string): boolean => list.startsWith(accountsPrefix)
+
+/** The user who has this address or id, in any set of accounts that these lists belong to. */
+export async function accountAmong(
+  { access }: Store,
+  lists: readonly string[],
+  typed: string
+): Promise<Account | undefined> {
+  const names = lists
+    .filter(isOfAccounts)
+    .flatMap(list => /:([\w-]+):user:by:email$/.exec(list)?.[1] ?? [])
+  // `main` comes before `development`.
+  for (const name of names.toReversed()) {
+    const account = await findAccount(await accountsStore(access, name), typed)
+    if (account !== undefined) return account
+  }
+  return undefined
+}
+
+export function mustNotBeOfAccounts(list: string | undefined): void {
+  if (list !== undefined && isOfAccounts(list))
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'The lists of accounts have password hashes and tokens, so the console does not open them. Search for an address instead.'
+    )
+}

@@ -1,0 +1,144 @@
+/** Copies the accounts of Better Auth from an SQLite file into the store, as often as is wanted. */
+import type { DatabaseSync } from 'node:sqlite'
+import { basicSchema, userTable, type Row } from '../../bindings/accounts/schema.ts'
+import { itemsOf, listOf, type Store } from '../../bindings/accounts/store.ts'
+import { Tables } from '../../bindings/accounts/tables.ts'
+import { majorityOf } from '../../bindings/agree/paxos.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
+import { reasonOf } from '../../support/text.ts'
+
+export interface CopyParts {
+  readonly store: Store
+  readonly isErased: (user: string) => Promise<boolean>
+  readonly onProgress: (rows: number) => void
+}
+
+/** `gone` is a row that the app has deleted since an earlier copy, or one whose user is missing. */
+type Fate = 'added' | 'updated' | 'unchanged' | 'gone' | 'refused'
+
+export interface Copied {
+  readonly tables: Readonly<Record<string, Readonly<Record<Fate, number>>>>
+  readonly refused: readonly {
+    readonly table: string
+    readonly id: string
+    readonly reason: string
+  }[]
+}
+
+/** Logins and links were signed with the file's own secret, and end with it. */
+const leftBehind = new Set(['session', 'verification', 'rateLimit'])
+const rowsAtOnce = 32
+const refusedNamedMax = 100
+
+export async function copyAccounts(file: string, parts: CopyParts): Promise<Copied> {
+  const { database, names } = await opened(file)
+  const tables = new Tables(parts.store, basicSchema)
+  const counts: Record<string, Record<Fate, number>> = {}
+  const refused: Copied['refused'][number][] = []
+  let done = 0
+  try {
+    await removeErased(parts, tables)
+    for (const table of names) {
+      const count = (counts[table] = { added: 0, updated: 0, unchanged: 0, gone: 0, refused: 0 })
+      const copy = (row: Row): Promise<Fate> =>
+        copyRow(parts, tables, table, row).catch((error: unknown) => {
+          if (!isOfOneRow(error)) throw error
+          if (refused.length < refusedNamedMax)
+            refused.push({ table, id: row.id, reason: reasonOf(error) })
+          return 'refused'
+        })
+      for (const rows of pagesOf(database, table)) {
+        for (const fate of await Promise.all(rows.map(copy))) count[fate]++
+        parts.onProgress((done += rows.length))
+      }
+    }
+  } finally {
+    database.close()
+  }
+  return { tables: counts, refused }
+}
+
+async function copyRow(
+  { store, isErased }: CopyParts,
+  tables: Tables,
+  table: string,
+  row: Row
+): Promise<Fate> {
+  const byId = (name: string, value: unknown): Promise<Row | undefined> =>
+    tables.first(name, [{ field: 'id', value }])
+  const [{ read, write }, mark] = [
+    majorityOf(store.peer),
+    [copiedList(store), `${table}/${row.id}`] as const
+  ]
+  const wasCopied = (await store.peer.get(mark, read)).values.length > 0
+  const held = await byId(table, row.id)
+  if (held === undefined) {
+    const lacksUser =
+      table === userTable
+        ? await isErased(row.id)
+        : typeof row['userId'] === 'string' && !(await byId(userTable, row['userId']))
+    if (wasCopied || lacksUser) return 'gone'
+    await tables.insert(table, row)
+  }
+  if (!wasCopied) await store.peer.put(mark, null, '', write)
+  if (held === undefined) return 'added'
+  // A password that has been changed in the store since then must stay.
+  const value = String(row['updatedAt'])
+  if (String(held['updatedAt']) >= value) return 'unchanged'
+  const isOlder = [{ field: 'updatedAt', operator: 'lt', value }] as const
+  return (await tables.update(table, row.id, isOlder, old => ({ ...old, ...row })))
+    ? 'updated'
+    : 'unchanged'
+}
+
+/** Between two copies, an erasure has deleted the account only from the file. */
+async function removeErased({ store, isErased }: CopyParts, tables: Tables): Promise<void> {
+  for await (const { itemText = '' } of itemsOf(store, copiedList(store), userTable)) {
+    const user = itemText.slice(userTable.length + 1)
+    if (await isErased(user)) await tables.remove(userTable, user, [])
+  }
+}
+
+/** Each page is one short read, so an app that still writes the file is not held up. */
+function* pagesOf(database: DatabaseSync, table: string): Iterable<readonly Row[]> {
+  const page = database.prepare(
+    `SELECT * FROM "${table}" WHERE id > ? ORDER BY id LIMIT ${rowsAtOnce}`
+  )
+  for (let rows = page.all(''); rows.length > 0; rows = page.all(rows.at(-1)?.['id'] ?? ''))
+    yield rows as Row[]
+}
+
+/** The table of users comes first. A table without a text as id is not of Better Auth. */
+async function opened(
+  file: string
+): Promise<{ readonly database: DatabaseSync; readonly names: readonly string[] }> {
+  let database: DatabaseSync | undefined
+  try {
+    const sqlite = await import('node:sqlite')
+    database = new sqlite.DatabaseSync(file, { readOnly: true, timeout: 5000 })
+    const names = database
+      .prepare(
+        `SELECT t.name FROM sqlite_schema t, pragma_table_info(t.name) c
+         WHERE t.type = 'table' AND c.name = 'id' AND lower(c.type) = 'text'`
+      )
+      .all()
+      .map(({ name }) => String(name))
+      .filter(name => /^\w+$/.test(name) && !leftBehind.has(name))
+    if (!names.includes(userTable)) throw new Error('it has no table "user" with texts as ids')
+    // A file with other names for its columns would give accounts that nobody can log in to.
+    database.prepare('SELECT email, emailVerified, userId, providerId, password FROM user, account')
+    return { database, names: [userTable, ...names.filter(name => name !== userTable)] }
+  } catch (cause) {
+    database?.close()
+    throw new StoreError(
+      'ERR_USAGE',
+      `${file} cannot be read as the accounts of Better Auth: ${reasonOf(cause)}. The starter has them in accounts.db, in its data folder. Nothing was changed.`,
+      { cause }
+    )
+  }
+}
+
+const copiedList = (store: Store): string => listOf(store, '@copied')
+
+const isOfOneRow = (error: unknown): boolean =>
+  isStoreError(error) && ('taken' in error.details || error.code === 'ERR_VALUE_TOO_LARGE')

@@ -1,0 +1,11 @@
+/**
+ * `dynamesh/better-auth`: the store as the database of Better Auth, for an app's accounts. It needs
+ * the package `better-auth`.
+ *
+ * @packageDocumentation
+ */
+export {
+  dynameshAdapter,
+  type AccountsOptions,
+  type AccountsServer
+} from '../bindings/accounts/adapter.ts'

@@ -1,0 +1,111 @@
+/**
+ * `npm run bench -- accounts [--accounts 1000,100000] [--ended 10000]`: Better Auth on one server's
+ * folder, beside an SQLite file on the same disk. The password hash is left out, and timed alone.
+ */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { parseArgs } from 'node:util'
+import { betterAuth } from 'better-auth'
+import { hashPassword } from 'better-auth/crypto'
+import { getMigrations } from 'better-auth/db/migration'
+import { dynameshAdapter } from '../../src/entry/better-auth.ts'
+import { startServer } from '../../src/entry/server.ts'
+import { accountKeys, cookiesOf, password, quickOptions } from '../setup/accounts.ts'
+import { printTable } from '../setup/table.ts'
+
+const { values } = parseArgs({
+  options: {
+    accounts: { type: 'string', default: '1000,100000' },
+    ended: { type: 'string', default: '10000' }
+  }
+})
+const folder = await mkdtemp(join(tmpdir(), 'dynamesh-accounts-'))
+const mesh = await startServer({
+  cluster: 'bench',
+  data: join(folder, 'data'),
+  startAnew: true,
+  login: () => undefined
+})
+const sqlite = new DatabaseSync(join(folder, 'accounts.db'))
+await (await getMigrations({ ...quickOptions, database: sqlite })).runMigrations()
+const auths = {
+  dynamesh: betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) }),
+  SQLite: betterAuth({ ...quickOptions, database: sqlite })
+}
+const bodyOf = (at: number) => ({ name: 'User', email: `user${at}@tasks.example`, password })
+const median = (times: number[]) =>
+  `${times.sort((a, b) => a - b)[times.length >> 1]?.toFixed(2)} ms`
+
+async function timed<Result>(times: number[], work: () => Promise<Result>) {
+  const startMs = performance.now()
+  const result = await work()
+  times.push(performance.now() - startMs)
+  return result
+}
+
+async function inBulk(from: number, to: number, work: (at: number) => Promise<unknown>) {
+  for (let at = from; at < to; at += 100)
+    await Promise.all(Array.from({ length: Math.min(100, to - at) }, (_, step) => work(at + step)))
+}
+
+const logIn = async (name: keyof typeof auths, at: number) =>
+  cookiesOf(await auths[name].api.signInEmail({ body: bodyOf(at), returnHeaders: true }))
+
+const rows: string[][] = []
+let made = 0
+for (const count of values.accounts.split(',').map(Number)) {
+  sqlite.exec('BEGIN')
+  for (const { $context } of Object.values(auths)) {
+    const { adapter } = await $context
+    await inBulk(made, count, async at => {
+      const { id } = await adapter.create<object, { id: string }>({
+        model: 'user',
+        data: bodyOf(at)
+      })
+      const data = { userId: id, accountId: id, providerId: 'credential', updatedAt: new Date() }
+      await adapter.create({ model: 'account', data: { ...data, password: `hash of ${password}` } })
+    })
+  }
+  sqlite.exec('COMMIT')
+  const times = (['dynamesh', 'SQLite'] as const).map(name => ({
+    name,
+    logins: [],
+    first: [],
+    later: []
+  }))
+  for (let round = 0; round < 500; round++)
+    for (const { name, logins, first, later } of times) {
+      const headers = await timed(logins, () => logIn(name, (round * 7919) % count))
+      for (const checks of [first, later])
+        if (!(await timed(checks, () => auths[name].api.getSession({ headers }))))
+          throw new Error('no session')
+    }
+  rows.push(
+    ...times.map(({ name, logins, first, later }) => [
+      String(count),
+      name,
+      ...[logins, first, later].map(median)
+    ])
+  )
+  if (made === 0) {
+    const keys = async () => Object.values(await accountKeys(mesh.peer)).reduce((a, b) => a + b)
+    const before = await keys()
+    await inBulk(0, Number(values.ended), async at =>
+      auths.dynamesh.api.signOut({ headers: await logIn('dynamesh', at % count) })
+    )
+    console.log(`${values.ended} ended logins have left ${(await keys()) - before} keys`)
+  }
+  made = count
+}
+printTable(
+  ['accounts', 'database', 'a login', 'the first check of its session', 'each later check'],
+  rows
+)
+const hashes: number[] = []
+while (hashes.length < 9) await timed(hashes, () => hashPassword(password))
+console.log(`The hash of a password adds ${median(hashes)} to each login.`)
+sqlite.close()
+await mesh.stop()
+await rm(folder, { recursive: true })
