@@ -242,7 +242,7 @@ test('the routes refuse who is not logged in, and the data folder is not served'
   expect(await status(tickets, { 'dynamesh-user': 'ada', cookie }, 'POST')).toBe(401)
   expect(await status(tickets, { cookie }, 'POST')).toBe(400)
   expect(await status(tickets, { 'dynamesh-user': 'ben', cookie }, 'POST')).toBe(400)
-  expect(await status(`/@fs${app}/data/dev-accounts.secret`, {})).toBe(403)
+  expect(await status(`/@fs${app}/data/app.json`, {})).toBe(403)
   expect(await status(`/@fs${app}/data/key`, {})).toBe(403)
 })
 

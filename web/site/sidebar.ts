@@ -45,6 +45,7 @@ export const building: Floor = {
       ['Teams, roles and authors', 'docs/guides/teams.md'],
       ['Logins and sessions', 'docs/guides/sessions.md'],
       ['A login with passwords', 'docs/guides/passwords.md'],
+      ['Accounts in the store', 'docs/guides/accounts.md'],
       ['Signing out', 'docs/guides/signing-out.md']
     ],
     'The server': [

@@ -16,7 +16,8 @@ export interface TicketGrant {
    * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as
    * `list/item`. So `'user:4'` covers `'user:4/cart'`, `['user:4', 'cart']` and
    * `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
-   * also `['cart', '4:x']`. `[]` covers every key. It covers rooms of such names too, and
+   * also `['cart', '4:x']`. `[]` covers every key but the accounts of
+   * `dynamesh/better-auth`. It covers rooms of such names too, and
    * `':presence:hall'` covers only the room `'hall'`. Ids that users choose must contain neither
    * `/` nor `:`.
    */

@@ -27,10 +27,13 @@ export async function runSuites(servers: number) {
       await createPeer({ ...options, listen: ['/ip4/127.0.0.1/tcp/0'], join: peers.map(addressOf) })
     )
   await Promise.all(peers.map(peer => until(peer, () => reachableMembers(peer) === servers)))
-  let turn = 0
+  let [turn, set] = [0, 0]
   const suites = await testAdapter({
     // The suites ask for a new adapter again and again, and each is on the next server.
-    adapter: () => dynameshAdapter({ peer: peers[turn++ % servers] as Peer }),
+    adapter: () =>
+      dynameshAdapter({ peer: peers[turn++ % servers] as Peer }, { name: `set-${set}` }),
+    // The suites empty all tables hundreds of times, and would each time walk over all earlier deletes.
+    additionalCleanups: () => void set++,
     runMigrations() {},
     tests: [
       normalTestSuite(),
