@@ -2,6 +2,7 @@
  * `npm run bench -- accounts [--accounts 1000,100000] [--ended 10000]`: Better Auth on one server's
  * folder, beside an SQLite file on the same disk. The password hash is left out, and timed alone.
  */
+import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -79,8 +80,7 @@ for (const count of values.accounts.split(',').map(Number)) {
     for (const { name, logins, first, later } of times) {
       const headers = await timed(logins, () => logIn(name, (round * 7919) % count))
       for (const checks of [first, later])
-        if (!(await timed(checks, () => auths[name].api.getSession({ headers }))))
-          throw new Error('no session')
+        assert.ok(await timed(checks, () => auths[name].api.getSession({ headers })))
     }
   rows.push(
     ...times.map(({ name, logins, first, later }) => [

@@ -69,7 +69,8 @@ export function callsOf({
 
     return {
       create: async call => {
-        const [table, row] = [tableOf(call), call.data as unknown as Row]
+        const table = tableOf(call)
+        const row = call.data as unknown as Row
         beforeWrite(table)
         await queries.create(table, row).catch(tellIfUserExists)
         if (mustBeSaved(table, false)) await saved()

@@ -14,8 +14,6 @@ export function schemaOf(options: BetterAuthOptions): Schema {
   const tables = getAuthTables(options)
   const storedName = (table: string, field: string): string =>
     tables[table]?.fields[field]?.fieldName ?? field
-  const keepsSessions = options.session?.preserveSessionInDatabase === true
-  const keepsTokens = options.verification?.disableCleanup === true
   const schema = new Map<string, Table>()
   for (const [table, { fields, indexes: compound = [] }] of Object.entries(tables)) {
     const indexes = new Map<string, Index>()
@@ -38,9 +36,14 @@ export function schemaOf(options: BetterAuthOptions): Schema {
       // In SQL, such an index also serves a search by its first field.
       addIndex(names.slice(0, 1))
     }
-    const expires = table === 'session' ? !keepsSessions : table === 'verification' && !keepsTokens
-    const expiry = expires ? storedName(table, 'expiresAt') : undefined
+    const expiry = expires(table, options) ? storedName(table, 'expiresAt') : undefined
     schema.set(table, { indexes: [...indexes.values()], references, expiry })
   }
   return schema
+}
+
+/** Logins and tokens go after their time, unless the app has asked to keep them. */
+function expires(table: string, { session, verification }: BetterAuthOptions): boolean {
+  if (table === 'session') return session?.preserveSessionInDatabase !== true
+  return table === 'verification' && verification?.disableCleanup !== true
 }

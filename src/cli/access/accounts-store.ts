@@ -54,4 +54,4 @@ export async function findAccount(store: Store, typed: string): Promise<Account 
 }
 
 const bytesOf = (part: KeyPart | undefined): Uint8Array | undefined =>
-  typeof part === 'string' ? utf8(part) : (part as Uint8Array | undefined)
+  typeof part === 'string' ? utf8(part) : part
