@@ -3,6 +3,7 @@
  * exit code. The only place that catches everything: an error reaches people as a sentence, never
  * as a stack trace.
  */
+import { trackAuthors, writingAs, type Via } from '../support/write-author.ts'
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseInvocation, usageError } from './invocation/arguments.ts'
@@ -115,8 +116,19 @@ async function dispatch(
   const command = await findCommand(name)
   const invocation = parseInvocation(command, words)
   if (invocation.switch('help')) return printed(terminal, commandHelp(command))
-  return command.run(invocation, terminal)
+  const via = writers.get(name)
+  if (via !== undefined) trackAuthors()
+  return writingAs(via && { via }, () => command.run(invocation, terminal))
 }
+
+/** What a history says of the changes that these commands make. */
+const writers = new Map<string, Via>([
+  ['import', 'import'],
+  ['undo', 'undo'],
+  ['browse', 'console'],
+  ['put', 'command'],
+  ['delete', 'command']
+])
 
 async function findCommand(name: string): Promise<Command> {
   const load = commands.get(name)

@@ -152,6 +152,12 @@ export const actionStepMsMax = 60_000
 export const actionTurnsMax = 128
 /** Devices of one user among them. */
 export const actionTurnsOfUserMax = 4
+/** Bytes that say on whose behalf a back end writes. Every user's name fits. (*wire*) */
+export const authorBytesMax = 4096
+/** Bytes of a line of a history, as JSON. A larger one names its fields, and lacks their values. */
+export const historyLineBytesMax: number = 500 * 1024
+/** Hooks in a row, each called for a write of the one before. The next one is stuck instead. */
+export const hookDepthMax = 10
 /** Background jobs and hooks that are listed as stuck. Further ones are tried again all the same. */
 export const stuckJobsMax = 1000
 /** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */

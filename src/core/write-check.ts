@@ -4,7 +4,7 @@
  */
 import type { PeerId } from './identifiers.ts'
 import type { Grant } from './members/grants.ts'
-import type { NewWrite, WholeRecord } from './versions/record.ts'
+import type { NewWrite, StoredRecord, WholeRecord } from './versions/record.ts'
 
 export interface CheckedWrite {
   readonly key: Uint8Array
@@ -34,7 +34,37 @@ export interface Verdict {
 /** Gives no verdict for a write that may be stored. It runs within a step, and must not throw. */
 export type Judge = (write: CheckedWrite) => Verdict | undefined
 
-/** An application may bring or replace its judge while the peer runs. */
+/** A write that is about to be stored. That of a member has no grants. */
+export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'written'> {
+  readonly grants: readonly Grant[] | undefined
+  /** What a member says of its own write. */
+  readonly author: Uint8Array | undefined
+  /** They lack a large value only if a read has failed. */
+  readonly before: StoredRecord
+  readonly after: StoredRecord
+  readonly wallMs: number
+}
+
+/** A value under a key that has never been written. */
+export interface Note {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+  readonly expiresAtMs: number
+}
+
+/**
+ * Makes records that are stored in the same commit as a write, so that no crash parts them. Its
+ * functions run within a step, and must not throw.
+ */
+export interface Noter {
+  covers(key: Uint8Array): boolean
+  notesOf(write: TakenWrite): readonly Note[]
+  /** Another coordinator has sent a write of this key, which may be a note. */
+  saw(key: Uint8Array): void
+}
+
+/** An application may bring or replace these while the peer runs. */
 export interface WriteCheck {
   judge: Judge | undefined
+  noter?: Noter | undefined
 }

@@ -20,6 +20,7 @@ import { namesUnder } from '../store/operations/stored-names.ts'
 export type { StartingJobs, StartJobOptions } from '../bindings/actions/job-starts.ts'
 export type {
   BackgroundOptions,
+  ChangedEntry,
   JobDefinition,
   Jobs,
   JobTools,
@@ -28,6 +29,7 @@ export type {
 export type { BackupOptions } from '../bindings/backup/options.ts'
 export type { BackupStatus } from '../store/api/backup.ts'
 export type { AppBackup, AppServer, ServerOptions } from '../bindings/server/types.ts'
+export type { DerivedList } from '../bindings/derive/types.ts'
 export type { TeamServer } from '../bindings/teams/types.ts'
 export type {
   EraseOptions,

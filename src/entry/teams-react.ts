@@ -5,6 +5,7 @@
  */
 'use client'
 
+export { useHistory } from '../bindings/history/use-history.ts'
 export { useTeamEdits, type TeamEdits } from '../bindings/teams/use-team-edits.ts'
 export {
   useMembers,

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+import { keepHistories } from '../bindings/jobs/background.ts'
 import type { AppRules } from '../bindings/teams/rules.ts'
 import { serveTeamsOn } from '../bindings/teams/team-server.ts'
 import type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
@@ -24,6 +25,11 @@ export function serveTeams<Rules extends AppRules>(
   options: ServeTeamsOptions
 ): TeamServer<Rules> {
   const teams = serveTeamsOn(namesUnder, peer, rules, options)
+  const worker = keepHistories({ peer, teams, namesUnder, onError: options.onError })
+  const stop = (): void => {
+    void worker?.stop()
+    teams.stop()
+  }
   // `users.map(teams.grantsOf)` would pass further arguments.
-  return { ...teams, grantsOf: (user, own) => teams.grantsOf(user, own) }
+  return { ...teams, stop, grantsOf: (user, own) => teams.grantsOf(user, own) }
 }

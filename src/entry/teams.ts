@@ -3,6 +3,15 @@
  *
  * @packageDocumentation
  */
+export { historyOf, type EntryHistory } from '../bindings/history/read.ts'
+export type {
+  ChangeOrigin,
+  HistoryLine,
+  HistoryOptions,
+  HistoryState,
+  ReadHistoryOptions
+} from '../bindings/history/types.ts'
+export type { Via } from '../support/write-author.ts'
 export { collectionsOf } from '../bindings/model/collections.ts'
 export { defineModel } from '../bindings/model/define-model.ts'
 export type {

@@ -33,7 +33,9 @@ describe('the bindings', () => {
       'checkWrites',
       'differsIn',
       'effectOf',
-      'judgeOn'
+      'judgeOn',
+      'mergedValue',
+      'noteWrites'
     ]
     expect(new Set(names)).toEqual(new Set([...ofCheck, 'rebased', 'copyWithoutMinusZero']))
   })

@@ -5,10 +5,15 @@ import { realSurroundings } from '../../support/surroundings.ts'
 import { Deriver } from './deriver.ts'
 import type { Derivation, DeriveOptions } from './types.ts'
 
+/** By peer, and by the lists that each writes. Bundles may have copies of this file. */
+const runningKey = Symbol.for('dynamesh.derivations')
+type Running = WeakMap<Peer, Map<string, Derivation>>
+
 /**
  * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
  * stopped or the peer is. Several back ends may run the same derivation. Each holds all sources and
- * all rows in memory, and reads them at its start.
+ * all rows in memory, and reads them at its start. A further call with the same peer, `into` and
+ * `intoGroups` ends the earlier one, as when a module is reloaded.
  *
  * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
  */
@@ -30,16 +35,35 @@ export function derive<Source, Value, Group = undefined>(
       `${name}Groups must be a collection, or an array of names`
     )
   }
-  const onError = reader.get('onError') ?? print
+  const onError = reader.get('onError') ?? printDeriveError
   need(typeof reader.get('rows') === 'function', 'rows must be a function')
   need(typeof onError === 'function', 'onError must be a function')
   reader.finish()
   need(options.from.list !== options.into.list, 'into must be another collection than from')
   reader.finish()
-  return new Deriver(realSurroundings, peer, { ...options }, onError as typeof print)
+  const derivation = new Deriver(
+    realSurroundings,
+    peer,
+    { ...options },
+    onError as typeof printDeriveError
+  )
+  const { into, intoGroups = [''] } = options
+  const groups: unknown =
+    'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()
+  if (groups !== undefined) replace(peer, JSON.stringify([into.list, groups]), derivation)
+  return derivation
 }
 
-function print(error: unknown): void {
+/** Two versions of `rows` would overwrite each other for ever. */
+function replace(peer: Peer, lists: string, derivation: Derivation): void {
+  const running = ((globalThis as { [runningKey]?: Running })[runningKey] ??=
+    new WeakMap() as Running)
+  const ofPeer = running.get(peer) ?? new Map<string, Derivation>()
+  void ofPeer.get(lists)?.stop()
+  running.set(peer, ofPeer.set(lists, derivation))
+}
+
+export function printDeriveError(error: unknown): void {
   // oxlint-disable-next-line no-console -- A row that nobody is told of would stay missing unseen.
   console.error('dynamesh: derive:', error)
 }

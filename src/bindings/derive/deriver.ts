@@ -8,7 +8,7 @@
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { endingWith } from '../../support/stopping.ts'
-import { backoffMs, type Surroundings } from '../../support/surroundings.ts'
+import { backoffMs, pause, type Surroundings } from '../../support/surroundings.ts'
 import { rowsByGroup, wrongRows, type SourceName } from './given-rows.ts'
 import { ListCopies, ownList } from './list-copies.ts'
 import { unreadable, type CopyParts, type ListCopy } from './list-copy.ts'
@@ -97,6 +97,17 @@ export class Deriver<Source, Value, Group> implements Derivation {
     const { promise } = (this.#settled ??= Promise.withResolvers())
     this.#work()
     return promise
+  }
+
+  /** For tests: like `settled`, but also for the writes that the feeds have yet to bring. */
+  async caughtUp(): Promise<void> {
+    const { surroundings, signal } = this.#parts
+    for (let isBehind = true; isBehind; await this.settled()) {
+      await pause(surroundings, 1, signal)
+      isBehind = (await Promise.all(this.#sources.copies.map(copy => copy.isBehind()))).includes(
+        true
+      )
+    }
   }
 
   metrics(): Readonly<Record<string, number>> {

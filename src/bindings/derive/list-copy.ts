@@ -3,6 +3,7 @@ import { isStoreError } from '../../core/errors.ts'
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { pause, type Surroundings } from '../../support/surroundings.ts'
+import { isSameValue } from './same-value.ts'
 
 /** Stands for a value that cannot be decoded. */
 export const unreadable: unique symbol = Symbol('unreadable')
@@ -43,6 +44,19 @@ export class ListCopy<Value> {
   stop(): void {
     this.isCurrent = false
     this.#following.abort()
+  }
+
+  /** Reads the whole list again, and compares. */
+  async isBehind(): Promise<boolean> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const fresh: ListCopy<Value> = new ListCopy(
+      { ...this.#parts, failed: () => undefined },
+      this.#list,
+      () => fresh.isCurrent && resolve()
+    )
+    await promise
+    fresh.stop()
+    return !isSameValue(Object.fromEntries(this.values), Object.fromEntries(fresh.values))
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -52,6 +52,25 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
+/** One list of the option `derived`, which has it under the name of the collection that it fills. */
+export interface DerivedList<From extends string = string, Source = unknown, Value = unknown> {
+  /** The collection of the sources. It is one of the teams, or public. */
+  readonly from: From
+  /**
+   * Gives the rows of one source, and must depend on its arguments alone. In a private collection
+   * each row names its `user`, and one for somebody outside the source's team is left out. Any other
+   * collection gets one row at most.
+   */
+  readonly rows: (
+    source: Source,
+    about: {
+      readonly id: string
+      readonly team: string | undefined
+      readonly members: readonly { readonly user: string; readonly role: string }[]
+    }
+  ) => readonly { readonly user?: string | undefined; readonly value: Value }[]
+}
+
 /** A running derivation. It ends with its peer. */
 export interface Derivation {
   /**

@@ -3,6 +3,7 @@
  * within their limits? Then the route checks the grants and answers by the peer's public calls.
  */
 import type { Peer } from '../../store/api/peer.ts'
+import { writingAs } from '../../support/write-author.ts'
 import { Accounts, type Admission } from './accounts.ts'
 import { readBody } from './body.ts'
 import type { Call } from './call.ts'
@@ -147,6 +148,8 @@ class Exchange {
       reportHidden: (item, error) => hidden.report(item, error),
       failure: error => this.#failure(error)
     }
+    if (operation.kind === 'write')
+      return writingAs({ via: 'http', user: login.user }, async () => operation.answer(call))
     if (operation.kind !== 'read') return operation.answer(call)
     return this.#inTurn(async () => {
       const reply = await operation.answer(call)

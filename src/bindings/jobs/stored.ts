@@ -25,6 +25,8 @@ export const digestOf = (...parts: readonly unknown[]): string =>
 export const laneNamed = (kind: 'job' | 'change', name: string, digest: string): string =>
   `${kind}:${name}:${digest}`
 
+export const isChange = (laneOrItem: string): boolean => laneOrItem.startsWith('change:')
+
 const timeDigits = 11
 
 export const placeAt = (time: number): string => time.toString(36).padStart(timeDigits, '0')

@@ -17,12 +17,20 @@ const lookMs = 2
 export function testBackground(parts: BackgroundParts, declared: Declared): TestBackground {
   let aheadMs = 0
   const nowMs = (): number => realSurroundings.wallMs() + aheadMs
-  const { jobs, worker } = startBackground({ ...parts, nowMs }, declared)
+  const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, declared)
   const { signal } = endingWith(parts.peer)
+
+  const rowsWritten = (): number =>
+    derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)
 
   async function settled(): Promise<void> {
     await worker?.hurry()
-    while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
+    // A hook may change the source of a derived list, and that list may have a hook.
+    for (let before = -1; before !== rowsWritten();) {
+      before = rowsWritten()
+      while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
+      for (const derivation of derivations) await derivation.caughtUp()
+    }
   }
 
   async function advanceClock(to: number | Date): Promise<void> {

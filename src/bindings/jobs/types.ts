@@ -1,8 +1,11 @@
-/** The public types of background jobs. */
+/** The public types of background jobs and hooks. */
+import type { CollectionReads } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Applying } from '../actions/definition.ts'
 import type { StartingJobs, StartJobOptions } from '../actions/job-starts.ts'
-import type { ModelCollections } from '../model/types.ts'
+import type { DerivedList } from '../derive/types.ts'
+import type { ChangeOrigin } from '../history/types.ts'
+import type { ModelCollections, TeamCollections } from '../model/types.ts'
 import type { AppRules } from '../teams/rules.ts'
 import type { TeamServer } from '../teams/types.ts'
 
@@ -38,10 +41,58 @@ export interface JobDefinition<Input = never, Rules = unknown> {
   readonly timeZone?: string | undefined
 }
 
+/** What a hook gets: one change of an entry, and the tools of a job. */
+export interface ChangedEntry<Value = unknown, Rules = unknown, Team = string | undefined>
+  extends ChangeOrigin, JobTools<Rules> {
+  /** The id of the entry. */
+  readonly id: string
+  /** The id of its team. A private or public collection has none. */
+  readonly team: Team
+  /** The name of its list, which has all its groups. */
+  readonly list: string
+  /** The whole entry as the server had it, or `undefined` if it is new. */
+  readonly before: Value | undefined
+  /** The entry with the change, or `undefined` if it is deleted. */
+  readonly after: Value | undefined
+  /** The same in each call for this change, so another service can take it as an idempotency key. */
+  readonly changeId: string
+}
+
+/** The value of each collection that the server can read. */
+type Values<Rules, All = Rules extends { readonly types?: infer Types } ? Types : unknown> = {
+  [
+    Name in keyof All as All[Name] extends { readonly peer: unknown } ? Name : never
+  ]: All[Name] extends CollectionReads<infer Value> ? Value : never
+}
+
+type Hooks<Rules> = {
+  readonly [Name in keyof Values<Rules>]?: (
+    change: ChangedEntry<
+      Values<Rules>[Name],
+      Rules,
+      Name extends keyof TeamCollections<Rules> ? string : undefined
+    >
+  ) => unknown
+}
+
+type DerivedLists<All> = {
+  readonly [Into in keyof All]?: {
+    [From in keyof All & string]: DerivedList<From, All[From], All[Into]>
+  }[keyof All & string]
+}
+
 /** The options of `startServer` and `testApp` for work that no user waits for. */
 export interface BackgroundOptions<Rules = unknown> {
   /** The background jobs by name. @default none */
   readonly jobs?: Readonly<Record<string, JobDefinition<never, NoInfer<Rules>>>> | undefined
+  /**
+   * For collections of the model, a hook that is called after each change: at least once, and in
+   * order for one entry. It has a minute, and is called again if it throws.
+   * @default none
+   */
+  readonly onChange?: NoInfer<Hooks<Rules>> | undefined
+  /** The collections of the model that the server fills from others, by name. @default none */
+  readonly derived?: NoInfer<DerivedLists<Values<Rules>>> | undefined
 }
 
 /** The background jobs of a back end. */

@@ -1,9 +1,11 @@
 /** One back end at the queue: it follows the lists, and runs the lanes of its shards. */
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import { actionTurnsMax } from '../../core/limits.ts'
 import type { ListChanges } from '../../store/api/changes.ts'
-import type { Context } from '../../store/api/keys.ts'
-import type { GetResult } from '../../store/api/requests.ts'
+import type { KeyPart } from '../../store/api/keys.ts'
+import type { GetResult, RangeResult } from '../../store/api/requests.ts'
 import { jobSenderPrefix, pauseKey, stuckList } from '../../support/action-keys.ts'
+import { backedUp } from '../../support/backed-up.ts'
 import { holdUpStop } from '../../support/before-stop.ts'
 import { Lanes, type Lane, type LanesParts } from '../../support/lanes.ts'
 import { endingWith } from '../../support/stopping.ts'
@@ -13,23 +15,38 @@ import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
+import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
 import { runJob, type JobParts } from './job-run.ts'
+import { furtherKeysOf } from './note.ts'
 import { Shards } from './shards.ts'
-import { firstOf, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
+import { firstOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
 
 export type WorkerParts = Declared &
-  Pick<JobParts, 'peer' | 'surroundings' | 'app' | 'nowMs'> & {
+  Pick<JobParts, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
+  Pick<ChangeParts, 'model' | 'counts'> & {
     readonly onError: (failure: ActionFailure) => unknown
   }
 
+type Found = Pick<GetResult, 'values' | 'context'>
+
 const lookMs = 1000
+/** Lines that are written at a time in one collection, and notes that are read at a time. */
+const linesAtOnce = 64
+const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
   readonly #parts: JobParts & WorkerParts
   readonly #ending: AbortController
   readonly #stopping = new AbortController()
   readonly #shards: Shards
+  readonly #changes: Changes
+  /** A change comes here first, so that a hook which fails or hangs holds up no history. */
+  readonly #lines: Lanes
+  /** The last item of a lane that has passed there. A read from it on meets few tombstones. */
+  readonly #recorded = new RecentMap<string, string>(16_384)
+  /** A hook must not tell anybody of a change that a restore would lose. */
+  readonly #backedUp = new Map<string, Promise<void>>()
   readonly #calls: Lanes
   readonly #schedules: Lanes
   readonly #stages: readonly Lanes[]
@@ -44,11 +61,12 @@ export class Worker {
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
     const basics = { peer, surroundings, signal }
+    this.#lines = this.#lanes(given, linesAtOnce, lane => this.#record(lane))
     this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
       this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#parts)
     )
-    this.#stages = [this.#calls, this.#schedules]
+    this.#stages = [this.#lines, this.#calls, this.#schedules]
     const running = (): string[] => this.#stages.flatMap(lanes => [...lanes.running.keys()])
     this.#shards = new Shards(basics, running, () => this.#lookAgain())
     this.#parts = {
@@ -65,6 +83,7 @@ export class Worker {
         void (async () => given.onError(failure))().catch(() => undefined)
       }
     }
+    this.#changes = new Changes(this.#parts)
     const letGo = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(surroundings, timeoutMs, signal)
@@ -75,14 +94,14 @@ export class Worker {
     })
     for (const lane of schedules.keys()) this.#schedules.add(lane, lane)
     for (const list of [stuckList, ...queueLists])
-      void followList(this.#parts, list, page => this.#took(list, page))
+      void followList(this.#parts, list, news => this.#took(list, news))
   }
 
   metrics(): Readonly<Record<string, number>> {
-    const lanes = [...this.#calls.all.values()]
+    const lanes = this.#waiting()
     return {
       'jobs.waiting': lanes.reduce((sum, { items }) => sum + items.size, 0),
-      'jobs.failing': this.#calls.failing,
+      'jobs.failing': this.#lines.failing + this.#calls.failing,
       'jobs.stuck': this.#parts.stuck.count,
       'jobs.done': this.#counts.done,
       'jobs.errors': this.#counts.errors
@@ -116,7 +135,7 @@ export class Worker {
         for (const { itemText: item = '' } of entries) {
           const lane = this.#calls.all.get(laneOf(item))
           if (lane?.items.has(item) !== true) return false
-          if (lane.failures === 0 && timeOf(item) <= nowMs()) return false
+          if (lane.failures === 0 && (isChange(item) || timeOf(item) <= nowMs())) return false
         }
         from = next
       } while (from !== undefined)
@@ -158,9 +177,9 @@ export class Worker {
     for (const lanes of this.#stages) lanes.lookAgain()
   }
 
-  #took(list: string, page: Omit<ListChanges, 'cursor'>): void {
-    if (page.reset) this.#reset(list)
-    for (const entry of page.changes) {
+  #took(list: string, { changes, reset, isCurrent }: Omit<ListChanges, 'cursor'>): void {
+    if (reset) this.#reset(list)
+    for (const entry of changes) {
       const item = entry.itemText ?? ''
       if (list !== stuckList) {
         if (entry.values.length === 0) this.#remove(item)
@@ -170,7 +189,7 @@ export class Worker {
         if (news?.isOrder === true) this.#calls.hurry(news.sender.slice(jobSenderPrefix.length))
       }
     }
-    if (!page.isCurrent || this.#loaded.has(list)) return
+    if (!isCurrent || this.#loaded.has(list)) return
     this.#loaded.add(list)
     this.#lookAgain()
   }
@@ -178,30 +197,79 @@ export class Worker {
   #reset(list: string): void {
     this.#loaded.delete(list)
     if (list === stuckList) return this.#parts.stuck.reset()
-    for (const { name, items } of this.#calls.all.values())
+    for (const { name, items } of this.#waiting())
       if (queueOf(name) === list) for (const item of items) this.#remove(item)
   }
 
+  #waiting(): readonly Lane[] {
+    return [...this.#lines.all.values(), ...this.#calls.all.values()]
+  }
+
+  #awaitsCall(item: string): boolean {
+    return this.#calls.all.get(laneOf(item))?.items.has(item) === true
+  }
+
   #add(item: string): void {
-    this.#calls.add(laneOf(item), item)
+    if (!isChange(item)) this.#calls.add(laneOf(item), item)
+    else if (!this.#awaitsCall(item)) this.#lines.add(laneOf(item), item)
   }
 
   #remove(item: string): void {
-    this.#calls.remove(laneOf(item), item)
+    for (const lanes of [this.#lines, this.#calls]) lanes.remove(laneOf(item), item)
+    this.#backedUp.delete(item)
+  }
+
+  /** The feed comes from one server, which may have missed an earlier note. A majority has not. */
+  async #record({ name, items }: Lane): Promise<number | void> {
+    const { peer, signal } = this.#parts
+    const first = firstOf(items)
+    const options = { ...majorityOf(peer).read, ...page, to: `${first}!`, signal }
+    let from: KeyPart | undefined = firstOf([first, this.#recorded.get(name) ?? `${name}:`])
+    while (from !== undefined) {
+      const read: RangeResult = await peer.range(queueOf(name), { ...options, from })
+      for (const entry of read.entries) await this.#recordOne(entry.itemText ?? '', entry)
+      from = read.next
+    }
+    if (!items.has(first)) return undefined
+    const read = await this.#read(first)
+    return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
+  }
+
+  async #recordOne(item: string, found: Found): Promise<void> {
+    const [bytes] = found.values
+    if (bytes === undefined || this.#awaitsCall(item)) return
+    const hasHook = await this.#changes.record(item, bytes)
+    this.#recorded.set(laneOf(item), item)
+    if (!hasHook) return this.#finish(item, found)
+    const saved = backedUp(this.#parts.peer)
+    if (saved !== undefined) this.#backedUp.set(item, saved)
+    this.#lines.remove(laneOf(item), item)
+    this.#calls.add(laneOf(item), item)
   }
 
   async #call(lane: Lane): Promise<number | void> {
     const item = firstOf(lane.items)
-    const { values, siblings, context } = await this.#read(item)
-    const [bytes] = values
-    // A feed may show an item before a majority has it.
-    if (bytes === undefined) return siblings.length === 0 ? lookMs : this.#remove(item)
-    return (await runJob(this.#parts, lane, item, bytes)) ?? this.#finish(item, context)
+    await this.#backedUp.get(item)
+    const read = await this.#read(item)
+    const [bytes] = read.values
+    if (bytes === undefined) return this.#missing(item, read)
+    if (!isChange(item))
+      return (await runJob(this.#parts, lane, item, bytes)) ?? this.#finish(item, read)
+    await this.#changes.callHook(lane, item, bytes)
+    return this.#finish(item, read)
   }
 
-  async #finish(item: string, context: Context): Promise<void> {
+  /** Without a tombstone it is not done: a feed may show an item before a majority has it. */
+  #missing(item: string, { siblings }: GetResult): number | void {
+    return siblings.length === 0 ? lookMs : this.#remove(item)
+  }
+
+  async #finish(item: string, { values: [bytes], context }: Found): Promise<void> {
     const { peer, stuck, signal } = this.#parts
-    await peer.delete(keyOf(item), context, { ...majorityOf(peer).write, force: true, signal })
+    const options = { ...majorityOf(peer).write, force: true, signal }
+    for (const key of bytes && isChange(item) ? furtherKeysOf(item, bytes) : [])
+      await peer.delete(key, null, options)
+    await peer.delete(keyOf(item), context, options)
     this.#remove(item)
     this.#counts.done += 1
     await stuck.clear(stuckNameOf(item))

@@ -14,6 +14,9 @@ export interface CheckedCollection {
   readonly encrypted: CollectionDeclaration['encrypted']
   readonly bytesMax: number
   readonly dropped: ReadonlySet<string>
+  readonly history:
+    | { readonly keepMs: number; readonly roles: readonly string[] | undefined }
+    | undefined
   /** By role. Those of a private or public collection are under `undefined`. */
   readonly limits: ReadonlyMap<string | undefined, Limits>
 }

@@ -4,6 +4,7 @@ import { valueBytesMax } from '../../core/limits.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { historyOfName } from '../history/names.ts'
 import { teamLimits } from '../teams/limits.ts'
 import {
   checkedKey,
@@ -22,6 +23,7 @@ type Problem = (text: string) => void
 type Rights = ReadonlyMap<string, unknown>
 
 const bytesMaxDefault = 256 * 1024
+const yearMs = 365 * 86_400_000
 const droppedMax = 1000
 /** A team's object has its collections beside these, and `await` looks for a `then`. */
 const takenNames = new Set(
@@ -74,6 +76,12 @@ export function defineModel<
       if (name === 'members' || (scope === 'team' && takenNames.has(name)))
         problem(`a collection cannot be named ${name}, because a team has a ${name} of its own`)
       const collection = { name, scope, ...kindOf(name, declaration) } as const
+      const readers = collection.history?.roles
+      if (
+        readers &&
+        (scope !== 'team' || readers.some(role => roles.get(role)?.has(name) !== true))
+      )
+        problem(`history.roles of ${name} must name roles in a team that may read ${name}`)
       const rights =
         scope === 'team' ? [...roles] : [[undefined, scope === 'private' ? ofUser : ofAll] as const]
       const limits = rights.flatMap(([role, all]) => {
@@ -100,10 +108,22 @@ export function defineModel<
     space: declared.space
   } as AppRules)
   const ofTeams = [...collections.values()].filter(({ scope }) => scope === 'team')
+  const withHistories = (accesses: CheckedRules['public'], role = ''): CheckedRules['public'] => {
+    const all = new Map(accesses)
+    for (const { name, history } of collections.values())
+      if (history && accesses.has(name) && history.roles?.includes(role) !== false)
+        all.set(historyOfName(name), 'read')
+    return all
+  }
   const value: CheckedRules = {
     ...rules,
+    roles: new Map([...rules.roles].map(([role, all]) => [role, withHistories(all, role)])),
+    private: withHistories(rules.private),
+    public: withHistories(rules.public),
     // A deleted team also loses the collections that only the back end uses.
-    teamCollections: new Set(ofTeams.map(({ name }) => name)),
+    teamCollections: new Set(
+      ofTeams.flatMap(({ name, history }) => (history ? [name, historyOfName(name)] : name))
+    ),
     model: modelOf(collections, revision)
   }
   const model = { roles: {}, private: {}, public: {}, ...declared }
@@ -139,9 +159,12 @@ function modelOf(collections: CheckedModel['collections'], revision: number): Ch
 function kindOf(
   name: string,
   given: unknown
-): Pick<CheckedCollection, 'options' | 'schema' | 'encrypted' | 'bytesMax' | 'dropped'> {
+): Pick<
+  CheckedCollection,
+  'options' | 'schema' | 'encrypted' | 'bytesMax' | 'dropped' | 'history'
+> {
   const ofValues = ['of', 'version', 'upgrade', 'codec', 'merge']
-  const all = [...ofValues, 'schema', 'bytesMax', 'dropped', 'encrypted', 'sharedText']
+  const all = [...ofValues, 'schema', 'bytesMax', 'dropped', 'encrypted', 'sharedText', 'history']
   const reader = new OptionReader(`model.collections.${name}`, given ?? null, all)
   const need = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -196,8 +219,27 @@ function kindOf(
   )
   const dropped = new Set(reader.texts('dropped', [], droppedMax))
   need(dropped.size === 0 || has('of'), 'dropped needs a data type (of)')
+  const history = historyIn(name, reader.get('history') ?? false)
+  need(
+    !history || !(isText || has('encrypted')),
+    'the server cannot read it, so it can keep no history'
+  )
   reader.finish()
   const named = ofValues.filter(option => has(option)).map(option => [option, reader.get(option)])
   const options = isText ? undefined : (Object.fromEntries(named) as CollectionOptions<unknown>)
-  return { options, schema, encrypted, bytesMax, dropped }
+  return { options, schema, encrypted, bytesMax, dropped, history }
+}
+
+function historyIn(name: string, given: unknown): CheckedCollection['history'] {
+  if (given === false) return undefined
+  const where = `model.collections.${name}.history`
+  const reader = new OptionReader(where, given === true ? {} : given, ['roles', 'keepMs'])
+  const roles =
+    reader.get('roles') === undefined ? undefined : reader.texts('roles', [], droppedMax)
+  const keepMs =
+    reader.get('keepMs') === Infinity
+      ? Infinity
+      : reader.integer('keepMs', yearMs, 60_000, 100 * yearMs)
+  reader.finish()
+  return { roles, keepMs }
 }

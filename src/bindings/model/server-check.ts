@@ -8,6 +8,7 @@ import type { CheckedWrite, Judge, Verdict } from '../../core/write-check.ts'
 import { changeOf } from '../../store/collections/write-effect.ts'
 import { endingOf } from '../../support/own-id.ts'
 import { textOf, utf8 } from '../../support/text.ts'
+import { isHistory } from '../history/names.ts'
 import type { Access } from '../teams/access.ts'
 import type { CheckedRules } from '../teams/rules.ts'
 import type { CheckedCollection, CheckedModel } from './checked-model.ts'
@@ -66,6 +67,8 @@ function verdictOf(
   // A grant covers all that continues its name with one of these, also keys that are no text.
   const end = toMapKey(list).search(/[:/]|$/)
   const name = textOf(list.subarray(0, end)) ?? ''
+  // A grant of the app's own may cover everything.
+  if (isHistory(name) || name.startsWith('@jobs')) return rejected('Only the server writes here.')
   const collection = model.collections.get(name)
   if (collection === undefined)
     return isOfApp || name.startsWith('@')

@@ -8,6 +8,7 @@ import type {
   Entry
 } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
+import type { HistoryOptions } from '../history/types.ts'
 import type { SpaceBounds } from '../space/types.ts'
 import type { Access, Verb } from '../teams/access.ts'
 
@@ -48,6 +49,8 @@ export interface CollectionDeclaration<Value = unknown> {
    * @default none
    */
   readonly encrypted?: (inner: never, keys: Keys) => object
+  /** Keeps who has changed each entry, when, and from what to what. @default false */
+  readonly history?: boolean | HistoryOptions
   /** True for the documents of `dynamesh/yjs`. The server checks only their bytes. @default false */
   readonly sharedText?: true
 }

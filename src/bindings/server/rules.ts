@@ -53,7 +53,7 @@ export function startRules(
   options: AnyServerOptions
 ): Rules {
   const { origins, onError, onErase, model, teams: declared = model } = options
-  const work = declaredIn(options)
+  const work = declaredIn(options, declared)
   const paths = {
     sessions: options.session?.path ?? sessionPath,
     files: options.files?.path ?? filesPath
@@ -96,7 +96,7 @@ export function startRules(
     const own = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? own : { ...own, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    const background = startBackground({ peer, teams, onError }, work)
+    const background = startBackground({ peer, teams, namesUnder: host.namesUnder, onError }, work)
     return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
   } catch (error) {
     teams?.stop()

@@ -1,6 +1,7 @@
 /** Whose space a list, a key or a group of files takes. */
 import { maximalSiblings, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedWrite } from '../../core/write-check.ts'
+import { withoutHistory } from '../history/names.ts'
 import { teamOfName } from '../teams/ids.ts'
 import type { CheckedRules } from '../teams/rules.ts'
 
@@ -50,7 +51,7 @@ export function accountOf(
 }
 
 export const isOpenToAll = (rules: CheckedRules, collection: string): boolean =>
-  (rules.public.get(collection) ?? 'read') !== 'read'
+  (rules.public.get(withoutHistory(collection)) ?? 'read') !== 'read'
 
 /** All that a founder has outside of teams may take the space of one team. */
 export function declaredBytesMax({ space }: CheckedRules, name: AccountName): number | undefined {

@@ -5,6 +5,7 @@
 import { cutoffGraceMs } from '../../core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { utf8 } from '../../support/text.ts'
+import { writingAs } from '../../support/write-author.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { listOf, randomDigits } from './ids.ts'
 import { finishLeftWork, type Worker } from './left-work.ts'
@@ -62,9 +63,11 @@ export async function eraseGroup(
   { namesUnder, files, signal }: Pick<EraserParts, 'namesUnder' | 'files' | 'signal'>
 ): Promise<void> {
   const options = { w: majorityOf(peer).write.w, signal }
-  for await (const list of namesUnder(peer, 'lists', utf8(group), signal))
-    await peer.deleteList(list, options)
-  for await (const key of namesUnder(peer, 'keys', utf8(group), signal))
-    await peer.delete(key, null, { ...options, force: true })
+  await writingAs({ via: 'erasure' }, async () => {
+    for await (const list of namesUnder(peer, 'lists', utf8(group), signal))
+      await peer.deleteList(list, options)
+    for await (const key of namesUnder(peer, 'keys', utf8(group), signal))
+      await peer.delete(key, null, { ...options, force: true })
+  })
   await files?.deleteGroup(group, { subgroups: true })
 }

@@ -108,7 +108,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   reader.finish()
   if (rules === undefined) throw new StoreError('ERR_OPTIONS', 'testApp needs the option model.')
   const { onError } = options
-  const work = declaredIn(options)
+  const work = declaredIn(options, rules)
   const cluster = await testCluster()
   const { server } = cluster
   const devices = new Map<string, Peer[]>()
@@ -124,7 +124,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
     return {
       peer: server,
       teams,
-      ...testBackground({ peer: server, teams: inner, onError }, work),
+      ...testBackground({ peer: server, teams: inner, namesUnder, onError }, work),
       logIn: async user => {
         const peer = await cluster.device({
           user,

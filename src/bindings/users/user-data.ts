@@ -5,10 +5,12 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { endingOf } from '../../support/own-id.ts'
 import { textOf, utf8 } from '../../support/text.ts'
+import { writingAs } from '../../support/write-author.ts'
 import { eraseActionsOf, stuckActionsOf } from '../actions/erasing.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { groupOf, nameOf } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
+import { isHistory } from '../history/names.ts'
 import { devicesListOf } from '../session/ticketed-devices.ts'
 import type { Counts } from '../space/counts.ts'
 import { eraseGroup, type NamesUnder } from '../teams/erasing.ts'
@@ -30,7 +32,8 @@ export interface UserDataParts {
 const page = { limit: 1000, bytesMax: 4_000_000 }
 const stays = {
   entries: 'Her entries in teams and public collections. The ids of own entries have her name.',
-  edits: 'What she has written into entries and shared text that are not her own.',
+  edits:
+    'What she has written into entries and shared text that are not her own, and her name in their histories.',
   others:
     "Data outside the private collections and the teams, unless the app's onErase deletes it: the account, and what actions have written or claimed.",
   copies: 'Backups, and the copies on her devices and on those of other members.',
@@ -61,10 +64,11 @@ export class UserData {
     await this.mustBeReachable()
     let [privateEntries, ownEntries] = [0, 0]
     for await (const list of this.#listsUnder(this.#privateGroups()))
-      if (!isLog(list))
+      if (hasEntries(list))
         for await (const items of this.#itemsOf(list)) privateEntries += items.length
     for await (const list of this.#sharedLists())
-      if (!isLog(list)) for await (const items of this.#ownItemsOf(list)) ownEntries += items.length
+      if (hasEntries(list))
+        for await (const items of this.#ownItemsOf(list)) ownEntries += items.length
     const { erased, keptFiles } = await this.#files()
     const { entries, ...always } = stays
     return {
@@ -79,8 +83,12 @@ export class UserData {
     }
   }
 
+  erase(): Promise<void> {
+    return writingAs({ via: 'erasure' }, () => this.#erase())
+  }
+
   /** Her actions end first, because they may still write, and join or found a team. */
-  async erase(): Promise<void> {
+  async #erase(): Promise<void> {
     const [user, { peer, memberships, files, signal }] = [this.#user, this.#parts]
     const options = { w: majorityOf(peer).write.w, signal }
     await eraseActionsOf(this.#parts, user)
@@ -158,3 +166,4 @@ const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
 
 /** The list has the edits of a shared text. */
 const isLog = (list: Uint8Array): boolean => /:@yjs(\.\d+|#\w+)?$/.test(textOf(list) ?? '')
+const hasEntries = (list: Uint8Array): boolean => !isLog(list) && !isHistory(textOf(list) ?? '')

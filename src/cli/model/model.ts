@@ -1,4 +1,5 @@
 /** An app's model: which type the entries of each list have. */
+import { isHistory } from '../../bindings/history/names.ts'
 import type { CheckedRules } from '../../bindings/teams/rules.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
@@ -14,8 +15,9 @@ export class Model {
   readonly #declarations: readonly Declaration[]
 
   constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
-    this.teamCollections = rules && [...rules.teamCollections]
-    this.privateCollections = rules && [...rules.private.keys()]
+    // An undo must not take back the lines that tell of a mistake.
+    this.teamCollections = rules && [...rules.teamCollections].filter(name => !isHistory(name))
+    this.privateCollections = rules && [...rules.private.keys()].filter(name => !isHistory(name))
     this.#file = file
     this.#declarations = declarations
   }

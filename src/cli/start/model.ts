@@ -1,4 +1,5 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
+import { noteForBackEnds } from '../../bindings/jobs/hooked.ts'
 import { enforceRules } from '../../bindings/model/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { namesUnder } from '../../store/operations/stored-names.ts'
@@ -14,5 +15,8 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
     terminal.note(
       `warning: checking a write or counting space by ${file} has failed: ${printable(reason(error))}`
     )
-  return peer => void enforceRules(namesUnder, peer, rules, onError)
+  return peer => {
+    enforceRules(namesUnder, peer, rules, onError)
+    if (rules.model !== undefined) noteForBackEnds(peer, rules.model)
+  }
 }

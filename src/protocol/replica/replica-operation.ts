@@ -14,6 +14,7 @@ import { unknownDot, type Dot } from '../../core/versions/dot.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import {
   actorOf,
+  epochOf,
   withoutValue,
   writerOf,
   type PeerId,
@@ -62,7 +63,7 @@ import type { Graves } from './graves.ts'
 import type { EpochLease } from './epoch-lease.ts'
 import { freshReplicaId } from '../membership/minting-id.ts'
 import type { Replica } from './replica.ts'
-import type { ReplicaFailure, RowChange, RowOperation } from './row-operation.ts'
+import type { ReplicaFailure, RowChange, RowOperation, RowWrite } from './row-operation.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { ReapedKeys } from './reaped-keys.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
@@ -145,9 +146,12 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       births = this.#countBirth(row, change)
       return change
     }
-    const settled = (): void => void (this.#births -= births)
+    const settled = (): void => {
+      this.#births -= births
+      listener.settled()
+    }
     const fail = (failure: ReplicaFailure): void => {
-      settled()
+      this.#births -= births
       if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
@@ -157,6 +161,25 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       apply,
       settled,
       fail
+    })
+  }
+
+  /**
+   * Mints the first dot of a note on the write `beside`. No limit refuses it, and it waits for
+   * nothing: its key is new, so it has no grave, and may use that write's epoch.
+   */
+  mintNote(note: PutCall, beside: Dot, listener: MintListener): RowWrite | undefined {
+    const { key, request, value } = note
+    const dot = { actor: beside.actor, counter: 1 }
+    const wallTime = timeOf(note, [], this.io.now.wallMs)
+    const clusterMs = this.parts.time.ofWrite(this.io.now)
+    const first = { dot, request, wallTime, clusterMs, value, ...expiring(note.expiresAtMs) }
+    const record = deltaOf(emptyRecord, note.seen, first)
+    const row = { epoch: epochOf(dot.actor), minted: 1, record }
+    return this.parts.replica.create(key, {
+      from: undefined,
+      apply: () => storing(row, dot, record, wallTime, listener),
+      fail: failure => listener.fail(failure)
     })
   }
 
@@ -430,6 +453,7 @@ interface WriteListener {
   /** Hint rows to be written with the record. */
   hints(record: StoredRecord): readonly BatchOperation[]
   fail(failure: ReplicaFailure): void
+  settled(): void
 }
 
 /** False if the write, which is `delta` as a record, must not be merged into `copy`. */
@@ -451,7 +475,6 @@ export interface MergeListener extends WriteListener {
   readonly then?: readonly Effect[]
   /** Nothing was merged, because the record came without values that `copy` lacks. */
   lacks?(copy: StoredRecord): void
-  settled(): void
 }
 
 function storing(

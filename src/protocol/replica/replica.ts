@@ -27,7 +27,7 @@ import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
 import { decodeRow, encodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
 import { positionOf } from '../partition/routing.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
-import type { RowChange, RowOperation, RowReading } from './row-operation.ts'
+import type { RowChange, RowOperation, RowReading, RowWrite } from './row-operation.ts'
 import { withValueRows } from './value-rows.ts'
 
 /** Row and operations of a write under way, and what it changes in the index. */
@@ -131,6 +131,7 @@ export class Replica extends Machine<ReplicaParts> {
   /** Work that waits for storage, by the peer that asked for it. */
   readonly #work = new FairShare<PeerId>()
   readonly #stalled = new Set<Slot>()
+  readonly #emit = (write: RowWrite): void => this.io.emit(write)
   #cachedBytes = 0
   #reads = 0
   #unwanted = 0
@@ -188,6 +189,17 @@ export class Replica extends Machine<ReplicaParts> {
     if (!this.#admit(operation, slot.waiting.length)) return this.#turnAway(slot, operation)
     slot.waiting = appended(slot.waiting, operation)
     this.#advance(slot)
+  }
+
+  /** The write of a key that nobody has written yet. It is left to the caller, to join another. */
+  create(key: Uint8Array, operation: RowOperation): RowWrite | undefined {
+    const slot = this.#slot(key)
+    assert(slot.row === undefined && !slot.loading, 'a key is created that is in use')
+    slot.loaded = true
+    slot.waiting = [operation]
+    let write: RowWrite | undefined
+    this.#write(slot, this.#applyInOrder(slot), made => void (write = made))
+    return write
   }
 
   /** {@link read} for a task. */
@@ -358,7 +370,7 @@ export class Replica extends Machine<ReplicaParts> {
     this.io.emit({ kind: 'keep', key: slot.key, record, cause: causeOfDrop(result.then), done })
   }
 
-  #write(slot: Slot, { row: changed, applied, batch, then }: Applied): void {
+  #write(slot: Slot, { row: changed, applied, batch, then }: Applied, emit = this.#emit): void {
     assert(slot.loaded, 'a row is changed that was not read')
     assert(slot.writing === undefined, 'two writes of one key are under way')
     const { row, operations } =
@@ -393,7 +405,7 @@ export class Replica extends Machine<ReplicaParts> {
     slot.writing = writing
     batch.push(...this.alsoWritten)
     const done = (): void => this.#written(slot, writing)
-    this.io.emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
+    emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
   }
 
   /**

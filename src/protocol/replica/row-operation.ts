@@ -5,6 +5,8 @@ import type { LocalRow } from '../machine/storage-layout.ts'
 
 export type ReplicaFailure = StorageFailure | 'overloaded'
 
+export type RowWrite = Extract<Effect, { readonly kind: 'write' }>
+
 export interface RowChange {
   /** The new row: the same object if unchanged, `undefined` to drop it. */
   readonly row: LocalRow | undefined

@@ -5,6 +5,9 @@
  * client's value contains the edits that it has seen. A coordinator that lacks Ada's edit would take
  * it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a majority of
  * the owners. If Ben has seen more than those have, it reads from all.
+ *
+ * A note on Ben's write must not give him Ada's edit either, so that read is also made for a note.
+ * If it fails, the write goes on without it.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -13,7 +16,7 @@ import { descends, writeOf } from '../../core/versions/order.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
-import type { Judge, Verdict, WriteCheck } from '../../core/write-check.ts'
+import type { Judge, Note, Noter, TakenWrite, Verdict, WriteCheck } from '../../core/write-check.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
@@ -31,9 +34,11 @@ export interface CheckedPutsParts extends PutCoordinatorParts {
 
 interface ClientPut {
   readonly client: PeerId
-  readonly grants: readonly Grant[]
+  readonly grants: readonly Grant[] | undefined
   readonly put: PutCall
-  readonly judge: Judge
+  readonly judge: Judge | undefined
+  readonly noter: Noter | undefined
+  readonly hasReadForNote?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
 }
@@ -44,6 +49,7 @@ interface Read {
   readonly owners: number
 }
 
+const noteReadMsMax = 500
 const unread: Read = { record: emptyRecord, owners: 0 }
 const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
 const noCheck = deferred(
@@ -61,16 +67,19 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     put: PutCall,
     reply: ClientPut['reply']
   ): void {
-    const { judge } = this.parts.writeCheck
-    if (grants !== undefined && judge !== undefined) {
+    const { writeCheck } = this.parts
+    const judge = grants && writeCheck.judge
+    const noter = writeCheck.noter?.covers(put.key) === true ? writeCheck.noter : undefined
+    if (judge === undefined && grants !== undefined && hasLabels(grants))
+      reply(this.#answerOf(client, noCheck))
+    else if (judge !== undefined || noter !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
-      this.#coordinate({ client, grants, put, judge, deadlineMs, reply }, unread)
-    } else if (grants !== undefined && hasLabels(grants)) reply(this.#answerOf(client, noCheck))
-    else this.parts.coordinator.start(client, put, reply)
+      this.#coordinate({ client, grants, put, judge, noter, deadlineMs, reply }, unread)
+    } else this.parts.coordinator.start(client, put, reply)
   }
 
   #coordinate(asked: ClientPut, read: Read): void {
-    const { client, grants, put, judge, reply } = asked
+    const { client, grants, put, judge, noter, reply } = asked
     const { routing, coordinator } = this.parts
     const owners = ownersOf(routing, put.key)
     const { serving, next } = routing.rings()
@@ -78,8 +87,20 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     let verdict: Verdict | undefined
     /** The owners to read from before the verdict counts. */
     let needed = 0
+    let isBehind = false
+    let taken: TakenWrite | undefined
     const admits: Admits = (copy, delta, written) => {
       const before = read === unread ? copy : mergeWithValues(copy, read.record)
+      // A write that the owners have already has its note.
+      if (noter !== undefined && writeOf(read.record, put.request) === undefined) {
+        const lacksSome =
+          !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
+        isBehind = lacksSome && read === unread && asked.hasReadForNote !== true
+        if (isBehind) return false
+        const [{ key, author }, { wallMs }] = [put, this.io.now]
+        taken = { key, grants, author, before, after: mergeRecords(before, delta), written, wallMs }
+      }
+      if (judge === undefined || grants === undefined) return true
       const mayLag = read === unread && !isAlone
       // Large values have rows of their own, and only a read brings them.
       if (!isWhole(before)) verdict = noQuorum
@@ -94,6 +115,7 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     }
     const answered = (answer: PutAnswer): void => {
       if (answer.status !== 'rejected') reply(answer)
+      else if (isBehind) this.#readForNote(asked, Math.floor(owners.length / 2) + 1)
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
       // that attempt. It must not be judged as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
@@ -101,7 +123,21 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
       else reply(this.#answerOf(client, verdict))
     }
-    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, admits)
+    const notes = (): readonly Note[] => (taken && noter?.notesOf(taken)) ?? []
+    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, {
+      admits,
+      notes
+    })
+  }
+
+  #readForNote(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), noteReadMsMax)
+    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+      if (this.parts.routing.isClosed())
+        return asked.reply({ ...nothingWritten, status: 'not-owner' })
+      const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
+      this.#coordinate({ ...asked, hasReadForNote: true }, read)
+    })
   }
 
   #readAndCoordinate(asked: ClientPut, owners: number): void {

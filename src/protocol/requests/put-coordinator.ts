@@ -10,7 +10,7 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
 import { ask, assertQuorum, wasAsked } from '../../core/quorum-tally.ts'
@@ -18,6 +18,9 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { filtered, none, without } from '../../core/containers/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
+import type { Dot } from '../../core/versions/dot.ts'
+import { nothingSeen } from '../../core/versions/record.ts'
+import type { Note } from '../../core/write-check.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
@@ -26,7 +29,13 @@ import { Machine } from '../machine/io.ts'
 import { spawn } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { firstReachable, partitionOfKey, waits } from '../partition/routing.ts'
-import type { Admits, MintedWrite, ReplicaOperations } from '../replica/replica-operation.ts'
+import type {
+  Admits,
+  MintedWrite,
+  MintListener,
+  ReplicaOperations
+} from '../replica/replica-operation.ts'
+import type { RowWrite } from '../replica/row-operation.ts'
 import type { MessageOf, PutCall, PutStatus } from '../wire/messages.ts'
 import { nothingWritten } from '../wire/refusals.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
@@ -41,7 +50,15 @@ const lingeringPutsMax = 64
 /** With less time left, a put could not wait for a batch if the needed owner hangs. */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
 
-const admitsAll: Admits = () => true
+const noteTimeoutMs = 10_000
+
+export interface PutCheck {
+  readonly admits: Admits
+  /** Those of the write that was admitted last (`core/write-check.ts`). */
+  readonly notes: () => readonly Note[]
+}
+
+const unchecked: PutCheck = { admits: () => true, notes: () => none }
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
@@ -93,7 +110,7 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     from: PeerId,
     put: PutCall,
     done: (answer: PutAnswer) => void,
-    admits: Admits = admitsAll
+    check: PutCheck = unchecked
   ): void {
     const ring = this.parts.routing.ring()
     const partition = partitionOfKey(ring, put.key)
@@ -115,7 +132,27 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     this.lastMs = coordination.startedClusterMs
     this.open.set(coordination.id, coordination)
     this.#byName.set(name, coordination)
-    coordination.start(admits)
+    coordination.start(check)
+  }
+
+  /** A note is a put that nobody waits for. Its rows go into the commit of the write `beside`. */
+  note(note: Note, beside: Dot, request: RequestId): RowWrite | undefined {
+    const { routing } = this.parts
+    const put = {
+      ...note,
+      seen: nothingSeen,
+      request: requestOf(request, note.value),
+      w: 1,
+      sloppy: true,
+      timeoutMs: noteTimeoutMs,
+      isUpdate: false,
+      madeAtMs: 0,
+      series: none
+    }
+    const partition = partitionOfKey(routing.ring(), note.key)
+    const coordination = new Coordination(this.parts, routing.self, put, '', partition)
+    this.open.set(coordination.id, coordination)
+    return coordination.startBeside(beside)
   }
 
   ended(coordination: Coordination, name: string): void {
@@ -144,6 +181,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   readonly #unaware: PeerId[] = []
   #write: MintedWrite | undefined
   #isReplicating = false
+  #isNote = false
   /** True while the peer that forwarded a large value is taken to have it still. */
   #hasOwnValue: boolean
 
@@ -170,32 +208,49 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     return this.tally.pending.includes(this.parts.routing.self)
   }
 
-  start(admits: Admits): void {
-    const { routing, hints, operations, coordinator } = this.parts
-    const { key } = this.#put
+  start(check: PutCheck): void {
+    this.parts.operations.mint(this.#from, this.#put, this.#begin(check))
+  }
+
+  startBeside(write: Dot): RowWrite | undefined {
+    this.#isNote = true
+    return this.parts.operations.mintNote(this.#put, write, this.#begin(unchecked))
+  }
+
+  #begin({ admits, notes }: PutCheck): MintListener {
+    const { routing, hints, coordinator } = this.parts
+    const { key, request } = this.#put
+    let noted: readonly RowWrite[] = none
     const { ownHints } = this.#plan
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
-    operations.mint(this.#from, this.#put, {
+    return {
       admits,
       takesHints: record =>
         this.firstOwners.includes(routing.self) ||
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
-      hints: record => hints.store(ownHints, key, record),
+      hints: record =>
+        noted.reduce((rows, { batch }) => [...rows, ...batch], hints.store(ownHints, key, record)),
       minted: write => {
         this.#write = write
         this.parts.inspector?.wrote(key, write.siblings)
+        // Notes leave first, so an owner that gets the write has them if this peer is lost.
+        for (const note of notes())
+          noted = noted.concat(coordinator.note(note, write.dot, request) ?? [])
         if (!coordinator.hasDiskFailed) this.#replicate()
-        return acknowledgement(routing.self, this.id, key, ownHints)
+        const own = acknowledgement(routing.self, this.id, key, ownHints)
+        return noted.reduceRight((later, { then = none }) => [...then, ...later], own)
       },
+      settled: () => noted.forEach(({ done }) => done?.()),
       refused: reason => this.#refuse(reason),
       fail: failure => {
+        for (const { fail } of noted) fail?.(failure === 'full' ? failure : 'failed')
         coordinator.hasDiskFailed = true
         // A dot in the answer says that other peers may have the write.
         if (this.sentAtMs.size === 0) this.#write = undefined
         this.#refuse(failure)
       }
-    })
+    }
   }
 
   /** A replica replied; this peer's own does so too. */
@@ -350,7 +405,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    const spare = this.#spareOwners()
+    const spare: readonly PeerId[] = this.#isNote ? none : this.#spareOwners()
     for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
   }
 

@@ -16,12 +16,17 @@ import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/r
 import type { PutCall } from '../wire/messages.ts'
 import { turnsSince, type WireVersions } from '../wire/versions.ts'
 import { nothingWritten } from '../wire/refusals.ts'
+import type { CheckedPuts } from './checked-puts.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
 import type { RequestParts } from './quorum-request.ts'
 
 export interface PutRequestParts extends RequestParts {
   readonly member:
-    | { readonly coordinator: PutCoordinator; readonly settling: { readonly isUnderWay: boolean } }
+    | {
+        readonly coordinator: PutCoordinator
+        readonly checked: CheckedPuts
+        readonly settling: { readonly isUnderWay: boolean }
+      }
     | undefined
   readonly wireVersions: WireVersions
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
@@ -115,8 +120,9 @@ export class PutRequest extends Machine<PutRequestParts> {
       this.#state = 'waiting'
       this.#answered(chosen, answer)
     }
-    member.coordinator.start(
+    member.checked.start(
       chosen,
+      undefined,
       { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) },
       answered
     )
@@ -218,7 +224,15 @@ export class PutRequest extends Machine<PutRequestParts> {
     timer.at(Math.min(sentAtMs + waits.replyMs, halfTimeMs))
     const timeoutMs = Math.max(Math.floor(this.#deadlineMs - sentAtMs - waits.replyMarginMs), 1)
     const { turn, after = none } = this.put.order ?? {}
-    this.io.send(to, { ...this.put, type: 'forward-put', id, timeoutMs, turn, after })
+    this.io.send(to, {
+      author: undefined,
+      ...this.put,
+      type: 'forward-put',
+      id,
+      timeoutMs,
+      turn,
+      after
+    })
   }
 
   #close(forward: Forward): void {

@@ -23,7 +23,7 @@ import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
 import type { MessageOf, ReplicaStatus } from '../wire/messages.ts'
 import { nothingWritten, refusalOf } from '../wire/refusals.ts'
-import { CheckedPuts, type CheckedPutsParts } from './checked-puts.ts'
+import type { CheckedPuts, CheckedPutsParts } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
@@ -32,6 +32,7 @@ import { PutTurns } from './put-turns.ts'
 export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
   readonly replica: Replica
   readonly values: ValueReader
+  readonly checked: CheckedPuts
   readonly gaps: Gaps
   readonly gate: Gate
   readonly listSizes: ListPlaces
@@ -41,7 +42,6 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** Forwards that were taken up, by sender and id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
   readonly #turns = new PutTurns(this.parts)
-  readonly #checked = new CheckedPuts(this.parts)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
     const { routing, replica, gaps, admission, values } = this.parts
@@ -93,6 +93,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const record = this.#withOwnValues(message.record)
     const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
+    this.parts.writeCheck.noter?.saw(key)
     const askedMs = this.nowMs
     const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
     operations.merge(source, key, record, {
@@ -136,15 +137,15 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     put: MessageOf<'forward-put'>,
     reply: (answer: PutAnswer) => void
   ): void {
-    const { routing, replica, gate, listSizes } = this.parts
+    const { routing, replica, gate, listSizes, checked } = this.parts
     if (!routing.ring().isMember(routing.self))
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
-    if (itemsMax === undefined) return this.#checked.start(from, grants, put, reply)
+    if (itemsMax === undefined) return checked.start(from, grants, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), place => {
       if (typeof place === 'string') return reply({ ...nothingWritten, status: place })
-      this.#checked.start(from, grants, put, answer => {
+      checked.start(from, grants, put, answer => {
         place.release()
         reply(answer)
       })

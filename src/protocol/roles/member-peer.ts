@@ -38,6 +38,7 @@ import { ReplicaOperations } from '../replica/replica-operation.ts'
 import { Replica } from '../replica/replica.ts'
 import { Reserves } from '../replica/reserves.ts'
 import { ValueReader } from '../replica/value-reader.ts'
+import { CheckedPuts } from '../requests/checked-puts.ts'
 import { PutCoordinator } from '../requests/put-coordinator.ts'
 import { RangeServer } from '../requests/range-server.ts'
 import { ReplicaServer } from '../requests/replica-server.ts'
@@ -74,6 +75,7 @@ export class MemberPeer extends CommonPeer {
   readonly entryPeers: readonly string[]
   readonly completion: Completion
   readonly coordinator: PutCoordinator
+  readonly checked: CheckedPuts
   readonly spares: SpareCopies
   readonly logs: ListLogs
   readonly listSizes: ListSizes
@@ -113,6 +115,7 @@ export class MemberPeer extends CommonPeer {
     this.entryPeers = options.entryPeers ?? []
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
+    this.checked = new CheckedPuts(this)
     this.spares = new SpareCopies(this)
     this.logs = new ListLogs(this, options.epochLease)
     this.listSizes = new ListSizes(this)

@@ -28,6 +28,7 @@ import {
   turnsBeforeMax,
   timeoutMsMax,
   topKeysMax,
+  authorBytesMax,
   valueBytesMax,
   viewBranchesMax,
   watchMsMax,
@@ -333,7 +334,9 @@ export const messages = {
     /** The name by which later puts of the sender follow this one; absent if none will. */
     turn: { ...optionalHex(13, 8), since: turnsSince },
     /** The put is tried only when the puts with these turns have been acknowledged here. */
-    after: { ...list(hex(14, 8), turnsBeforeMax), since: turnsSince }
+    after: { ...list(hex(14, 8), turnsBeforeMax), since: turnsSince },
+    /** On whose behalf a member writes, for the application's notes. A client's is ignored. */
+    author: { ...optionalBytes(15, authorBytesMax), since: verdictsSince }
   }),
   'put-result': message(2, 'asked', {
     id: id(),
@@ -770,7 +773,11 @@ export type Message = {
 export type MessageOf<Type extends Message['type']> = Extract<Message, { readonly type: Type }>
 
 /** What a caller asks for when it writes. */
-export type PutCall = Omit<MessageOf<'forward-put'>, 'type' | 'id' | 'turn' | 'after'> & {
+export type PutCall = Omit<
+  MessageOf<'forward-put'>,
+  'type' | 'id' | 'turn' | 'after' | 'author'
+> & {
+  readonly author?: Uint8Array | undefined
   /** For a put of a backlog: the coordinator that keeps its order, and what that is told. */
   readonly order?:
     | ({ readonly via: PeerId } & Pick<MessageOf<'forward-put'>, 'turn' | 'after'>)

@@ -26,10 +26,10 @@ const unknownWriters = { ofReplica: () => undefined }
 const anyJson = json<unknown>()
 const wholeValue: Misfit = { isUnknown: false, path: [] }
 const noText = (): undefined => undefined
+const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
+  siblingInfo(sibling, unknownWriters, noText)
 
 export function changeOf({ before, after, written }: CheckedWrite): EntryChange {
-  const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
-    siblingInfo(sibling, unknownWriters, noText)
   const own = infoOf(written)
   // The write counts even if another sibling hides it, because that sibling may go.
   const others = maximalSiblings(after).filter(({ dot }) => formatDot(dot) !== own.dot)
@@ -43,9 +43,7 @@ export function changeOf({ before, after, written }: CheckedWrite): EntryChange 
 /** `options` have neither a schema nor encryption. */
 export function effectOf(options: CollectionOptions<unknown>, change: EntryChange): WriteEffect {
   const { of, upgrade, version = 1 } = options
-  const format: Format<unknown> = of
-    ? dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
-    : codecFormat({ ...(options as CodecCollectionOptions<unknown>), checkMerge: false })
+  const format = formatOf(options)
   const { written } = change
   const bytes = written.value ?? new Uint8Array()
   // Bytes that were stored before the check, and that nobody can read, do not count against a write.
@@ -140,6 +138,20 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       return Math.max(afterBytes().length, bytes.length) - exempt
     }
   }
+}
+
+/** What a reader gets of these siblings, without those that it cannot read. */
+export function mergedValue(
+  options: CollectionOptions<unknown>,
+  siblings: readonly CheckedWrite['written'][]
+): unknown {
+  return formatOf(options).read(siblings.map(infoOf)).value
+}
+
+function formatOf(options: CollectionOptions<unknown>): Format<unknown> {
+  return options.of
+    ? dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
+    : codecFormat({ ...(options as CodecCollectionOptions<unknown>), checkMerge: false })
 }
 
 /** Compares a field of two records as their type does, to which the order of keys is no change. */

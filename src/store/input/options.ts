@@ -23,6 +23,7 @@ import { nameDoubt } from '../../core/text/stray-text.ts'
 import type { WriteCheck } from '../../core/write-check.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage } from '../../ports/storage.ts'
+import { currentAuthor, type Author } from '../../support/write-author.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
 import { proxiesOption } from './proxies.ts'
 import type { TicketSource } from '../api/access.ts'
@@ -313,6 +314,7 @@ export interface CheckedRequestOptions {
   /** 0 for never; `undefined` if the caller did not say. */
   readonly expiresAtMs?: number | undefined
   readonly until?: 'saved here' | undefined
+  readonly author?: Author | undefined
   /** Options that the caller gave. */
   readonly named: readonly string[]
 }
@@ -355,7 +357,8 @@ export function checkRequestOptions(
   options: unknown,
   call = kind
 ): CheckedRequestOptions {
-  if (options === undefined) return defaultRequest(peer)
+  const author = currentAuthor()
+  if (options === undefined && author === undefined) return defaultRequest(peer)
   const reader = new OptionReader(`${call} options`, options, requestOptions[kind])
   const checked: CheckedRequestOptions = {
     r: reader.integer('r', peer.r, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
@@ -370,6 +373,7 @@ export function checkRequestOptions(
         ? 0
         : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
     until: untilOption(reader),
+    author,
     named: reader.names
   }
   reader.finish()

@@ -3,7 +3,7 @@ import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { Grant } from '../../core/members/grants.ts'
 import { unknownDot } from '../../core/versions/dot.ts'
 import { emptyRecord, expiring, type Sibling } from '../../core/versions/record.ts'
-import type { Judge, Verdict } from '../../core/write-check.ts'
+import type { Judge, Noter, Verdict } from '../../core/write-check.ts'
 import { verdictsSince } from '../../protocol/wire/versions.ts'
 import type { EntryWrite } from '../api/collections.ts'
 import type { Peer } from '../api/peer.ts'
@@ -13,6 +13,11 @@ import { linkOf, runOf } from '../service/direct-link.ts'
 /** From now on, the peer asks `judge` before it coordinates the put of a client. */
 export function checkWrites(peer: Peer, judge: Judge | undefined): void {
   runOf(peer).options.writeCheck.judge = judge
+}
+
+/** From now on, the peer stores the notes of `noter` with each write that it coordinates. */
+export function noteWrites(peer: Peer, noter: Noter | undefined): void {
+  runOf(peer).options.writeCheck.noter = noter
 }
 
 type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {

@@ -14,6 +14,7 @@ import { waits } from '../../protocol/partition/routing.ts'
 import type { DeleteResult, SiblingInfo } from '../api/requests.ts'
 import { aborted, isPatient, type BeginCall } from '../engine/calls.ts'
 import { mustFit } from '../../support/key-input.ts'
+import { utf8 } from '../../support/text.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
 import type { Outbox, WriteOrigin } from '../outbox/outbox.ts'
@@ -265,7 +266,8 @@ export class Writes {
           isUpdate,
           expiresAtMs,
           madeAtMs: 0,
-          series: none
+          series: none,
+          author: options.author && utf8(JSON.stringify(options.author))
         },
         failed
       )

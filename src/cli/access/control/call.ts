@@ -19,6 +19,7 @@ import {
 import { appNames } from '../../../platforms/nodejs/app/layout.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../core/limits.ts'
+import { currentAuthor } from '../../../support/write-author.ts'
 import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/frame.ts'
 import type { Plain } from '../../../platforms/nodejs/control/plain.ts'
 
@@ -60,12 +61,13 @@ export interface ControlSocket {
 export async function call(
   socket: ControlSocket,
   operation: string,
-  head: Plain,
+  given: Plain,
   value: Uint8Array,
   signal?: AbortSignal
 ): Promise<Uint8Array> {
   if (signal?.aborted === true)
     throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
+  const head = { ...given, via: currentAuthor()?.via }
   if (signal === undefined || !CHANGES.has(operation))
     return ask(socket, operation, encodeFrame(head, value), head, signal)
   const id = randomUUID()

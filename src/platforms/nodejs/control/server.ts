@@ -11,6 +11,7 @@ import { chmod } from 'node:fs/promises'
 import { finished } from 'node:stream/promises'
 import { isMainThread } from 'node:worker_threads'
 import { StoreError } from '../../../core/errors.ts'
+import { writingAs, type Via } from '../../../support/write-author.ts'
 import { valueBytesMax } from '../../../core/limits.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { MembershipChange } from '../../../store/api/members.ts'
@@ -223,7 +224,10 @@ async function answer(
     id = textField(frame.head, 'id')
     if (operation === 'cancel') return cancel(calls, id, response)
     if (id !== undefined) calls.set(id, abort)
-    await perform(operation, { peer, ...frame, signal: abort.signal, response })
+    const via = (textField(frame.head, 'via') ?? 'command') as Via
+    await writingAs({ via }, () =>
+      perform(operation, { peer, ...frame, signal: abort.signal, response })
+    )
   } catch (error) {
     sendError(response, toStoreError(error))
   } finally {

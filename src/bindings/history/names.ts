@@ -1,0 +1,10 @@
+/**
+ * A history is a collection of the library's own, with the groups of the app's collection. So grants,
+ * space and erasing treat it like any other. The number is that of the format.
+ */
+const prefix = '@history.1.'
+
+export const historyOfName = (name: string): string => prefix + name
+export const isHistory = (name: string): boolean => name.startsWith(prefix)
+export const withoutHistory = (name: string): string =>
+  isHistory(name) ? name.slice(prefix.length) : name
