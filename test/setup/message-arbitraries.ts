@@ -199,6 +199,7 @@ export const messagesByType: {
     isUpdate: fc.boolean(),
     madeAtMs: fc.nat(),
     series: fc.array(request, { maxLength: 8 }),
+    author: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }),
     turn: fc.option(hex(8), { nil: undefined }),
     after: fc.array(hex(8), { maxLength: 8 }),
     expiresAtMs: fc.nat(),

@@ -76,7 +76,9 @@ function StuckCard({ action }: { readonly action: Stuck }) {
           verb='Abandon'
           onAnswer={agrees => (setAsking(false), agrees && void give('abandon'))}
         >
-          It may be partly done, and its user is told so. The later actions of that device go on.
+          {kind === undefined
+            ? 'It may be partly done, and its user is told so. The later actions of that device go on.'
+            : 'It may be partly done, and is not tried again.'}
         </Confirm>
       )}
     </li>

@@ -51,6 +51,8 @@ export const building: Floor = {
     'The server': [
       ['The server of an app', 'docs/guides/server.md'],
       ['Actions', 'docs/guides/actions.md'],
+      ['Hooks and background jobs', 'docs/guides/jobs.md'],
+      ['History', 'docs/guides/history.md'],
       ['Unique names', 'docs/guides/agree.md'],
       ['Derived lists', 'docs/guides/derived-lists.md']
     ],

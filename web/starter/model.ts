@@ -22,7 +22,7 @@ const anyMember = { takers: 'read', comments: 'own', names: 'own' } as const
 
 export const model = defineModel({
   collections: {
-    tasks: { of: task, schema: z.object({ title: upTo(500), photo }) },
+    tasks: { of: task, schema: z.object({ title: upTo(500), photo }), history: true },
     // Who has taken each task, by the task's id. Only the action `take` writes it.
     takers: { of: text() },
     // A comment needs no field for its author, because its id proves that.

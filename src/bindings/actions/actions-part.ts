@@ -63,12 +63,8 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
   })
 }
 
-function stateOf(
-  { waiting, refused, stuck }: ActionsState,
-  isKnown: boolean,
-  peer: Peer
-): SyncState {
-  if (refused.length > 0 || stuck !== undefined) return 'refused'
+function stateOf({ waiting, refused }: ActionsState, isKnown: boolean, peer: Peer): SyncState {
+  if (refused.length > 0) return 'refused'
   if (waiting.length === 0 && isKnown) return 'on the server'
   return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
 }

@@ -122,7 +122,7 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
   dismiss(id: string): Promise<void>
   /**
    * Returns the sync state of the peer, with its actions. That is not `'on the server'` while an
-   * action waits for its answer, and it is `'refused'` while a refusal is listed or an action is stuck.
+   * action waits for its answer, and it is `'refused'` while a refusal is listed. A stuck action still waits.
    *
    * @example actions.sync().subscribe(state => render(state))
    */

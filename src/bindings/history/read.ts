@@ -1,6 +1,7 @@
 /** Reads the history of an entry, in a page or a back end. */
 import { StoreError } from '../../core/errors.ts'
 import type { CollectionReads, Entry } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import type { Live } from '../../support/live.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { following } from '../parts/work.ts'
@@ -39,7 +40,7 @@ export function historyOf<Value>(
   const reader = new OptionReader('history options', options, ['limit'])
   const limit = reader.integer('limit', 100, 1, 10_000)
   reader.finish()
-  const stored = linesOf(collection.peer, collection.list)
+  const stored = linesOf(collection.peer as Peer, collection.list)
   const range = { ...boundsOf(collection.list, id), reverse: true, limit }
   return {
     lines: async () => (await stored.entries(range)).entries.map(lineOf<Value>),

@@ -14,7 +14,12 @@ interface TestBackground {
 
 const lookMs = 2
 
-export function testBackground(parts: BackgroundParts, declared: Declared): TestBackground {
+/** `sent` waits for the devices. */
+export function testBackground(
+  parts: BackgroundParts,
+  declared: Declared,
+  sent: () => Promise<unknown>
+): TestBackground {
   let aheadMs = 0
   const nowMs = (): number => realSurroundings.wallMs() + aheadMs
   const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, declared)
@@ -24,6 +29,7 @@ export function testBackground(parts: BackgroundParts, declared: Declared): Test
     derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)
 
   async function settled(): Promise<void> {
+    await sent()
     await worker?.hurry()
     // A hook may change the source of a derived list, and that list may have a hook.
     for (let before = -1; before !== rowsWritten();) {

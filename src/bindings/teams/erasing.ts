@@ -30,10 +30,10 @@ export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {
 /** A member's ticket counts for a moment longer, and her last writes are then on their way. */
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
-/** Runs until the signal aborts, and never rejects. */
-export function eraseDeletedTeams(parts: EraserParts): Promise<void> {
+/** Runs until the signal aborts. */
+export function eraseDeletedTeams(parts: EraserParts): void {
   const { memberships } = parts
-  return finishLeftWork(
+  finishLeftWork(
     {
       list: erasingOf(memberships.peer),
       begin: team => close(memberships, team),

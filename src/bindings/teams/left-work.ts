@@ -1,15 +1,19 @@
-/** Works off a list in the cluster. The work outlives a crash, and any back end goes on with it. */
+/**
+ * Works off a list in the cluster, with the loop of background jobs. The work outlives a crash, and
+ * any back end goes on with it. Several may do one entry at once.
+ */
 import type { CodecCollection } from '../../store/api/collections.ts'
-import { until } from '../../support/live.ts'
-import { backoffMs, pause, realSurroundings } from '../../support/surroundings.ts'
+import { Lanes, type Lane } from '../../support/lanes.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { realSurroundings } from '../../support/surroundings.ts'
 
 export interface LeftWork<Row> {
   readonly list: CodecCollection<Row>
   readonly begin?: (id: string) => Promise<void>
   /** The time from `begin` to `finish`. An entry that leaves the list meanwhile needs no more. */
-  readonly waitMs: number
-  /** The entry is deleted after it. */
-  readonly finish: (id: string, row: Row) => Promise<void>
+  readonly waitMs?: number
+  /** The entry is deleted after it, unless it returns the milliseconds after which to try again. */
+  readonly finish: (id: string, row: Row) => Promise<number | void>
 }
 
 export interface Worker {
@@ -17,39 +21,49 @@ export interface Worker {
   readonly signal: AbortSignal
 }
 
-const backoff = { firstMs: 2000, longestMs: 300_000 }
+/** The list shows an entry for a moment after its delete. */
+export const shownMs = 2000
 
-/** Runs until the signal aborts, and never rejects. An entry that fails holds up no other. */
-export async function finishLeftWork<Row>(
-  { list, begin, waitMs, finish }: LeftWork<Row>,
+/** Runs until the signal aborts. An entry that fails holds up no other. */
+export function finishLeftWork<Row>(
+  { list, begin, waitMs = 0, finish }: LeftWork<Row>,
   { signal, onError }: Worker
-): Promise<void> {
-  const waiting = list.live()
-  signal.addEventListener(
-    'abort',
-    waiting.subscribe(() => undefined)
-  )
-  for (let failures = 0; !signal.aborted;) {
-    await until(waiting, ({ entries }) => entries.length > 0, signal)
-    const ids = new Set(waiting.snapshot().entries.map(({ id }) => id))
-    const count = ids.size
-    const attempt = async (id: string, step: () => Promise<void> | undefined): Promise<void> => {
-      try {
-        if (!signal.aborted && ids.has(id)) await step()
-      } catch (error) {
-        ids.delete(id)
-        if (!signal.aborted) onError(error)
-      }
+): void {
+  let rows = new Map<string, Row>()
+  const begun = new WeakSet<Lane>()
+
+  async function run(lane: Lane): Promise<number> {
+    const { name: id } = lane
+    if (!begun.has(lane)) {
+      await begin?.(id)
+      begun.add(lane)
+      return waitMs
     }
-    for (const id of ids) await attempt(id, () => begin?.(id))
-    await pause(realSurroundings, waitMs, signal)
-    for (const { id, value } of waiting.snapshot().entries)
-      await attempt(id, async () => {
-        await finish(id, value)
-        await list.delete(id, null, { force: true })
-      })
-    failures = ids.size < count ? failures + 1 : 0
-    if (failures > 0)
-      await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+    const againMs = await finish(id, rows.get(id) as Row)
+    if (againMs !== undefined) return againMs
+    await list.delete(id, null, { force: true })
+    begun.delete(lane)
+    return shownMs
   }
+
+  const backoff = { firstMs: 2000, longestMs: 300_000 }
+  const lanes = new Lanes({
+    surroundings: realSurroundings,
+    signal,
+    atOnce: 8,
+    backoff,
+    run,
+    onError
+  })
+  const unsubscribe = list.live().subscribe(({ entries }) => {
+    const before = rows
+    rows = new Map(entries.map(({ id, value }) => [id, value]))
+    for (const id of lanes.all.keys()) if (!rows.has(id)) lanes.remove(id, id)
+    for (const [id, row] of rows) {
+      lanes.add(id, id)
+      // It may be due at another time now.
+      if (waitMs === 0 && before.has(id) && !isSameData(before.get(id), row)) lanes.hurry(id)
+    }
+  })
+  signal.addEventListener('abort', unsubscribe)
 }

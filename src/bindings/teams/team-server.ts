@@ -68,8 +68,8 @@ export function serveTeamsOn(
   const { shareWith } = Object(files) as Partial<InnerFilesHandler>
   const filesOf = shareWith?.(spacesOf(memberships, counts))
   if (counts !== undefined) counts.filesOf = filesOf
-  void eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
-  void settleLeftChanges({ memberships, onError: report, signal: ending.signal })
+  eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
+  settleLeftChanges({ memberships, onError: report, signal: ending.signal })
   void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
 
   async function make(team: string, change: Change): Promise<void> {

@@ -56,8 +56,9 @@ export interface TestApp<
   /** The back end's calls for background jobs. */
   readonly jobs: Jobs
   /**
-   * Resolves when the histories, hooks, derived lists and due jobs have dealt with all that the
-   * server has. A job or a hook that fails gets one more attempt, and is not waited for after it.
+   * Resolves when the devices that are online have sent their writes, and the histories, hooks,
+   * derived lists and due jobs have dealt with them. A job or a hook that fails gets one more
+   * attempt, and is not waited for after it. For an action, await its answer first.
    *
    * @example await app.settled()
    */
@@ -114,6 +115,19 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   const devices = new Map<string, Peer[]>()
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
+  // The call of a device may resolve before a slow server has answered.
+  const sent = (): Promise<unknown> =>
+    Promise.all(
+      [...devices.values()].flat().map(async peer => {
+        const ending = endingWith(peer)
+        await until(
+          peer.sync(),
+          state => state !== 'saving' && state !== 'saved here',
+          ending.signal
+        )
+        ending.abort()
+      })
+    )
   try {
     const inner = serveTeamsOn(namesUnder, server, rules, {
       renew,
@@ -124,7 +138,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
     return {
       peer: server,
       teams,
-      ...testBackground({ peer: server, teams: inner, namesUnder, onError }, work),
+      ...testBackground({ peer: server, teams: inner, namesUnder, onError }, work, sent),
       logIn: async user => {
         const peer = await cluster.device({
           user,

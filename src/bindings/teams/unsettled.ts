@@ -48,12 +48,10 @@ async function addsMembers(
   return change.users.some(user => !members.has(user))
 }
 
-/** Runs until the signal aborts, and never rejects. */
-export function settleLeftChanges(
-  parts: Worker & { readonly memberships: Memberships }
-): Promise<void> {
+/** Runs until the signal aborts. */
+export function settleLeftChanges(parts: Worker & { readonly memberships: Memberships }): void {
   const { memberships } = parts
-  return finishLeftWork(
+  finishLeftWork(
     {
       list: unsettledOf(memberships.peer),
       waitMs: callMs,

@@ -171,8 +171,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   mintNote(note: PutCall, beside: Dot, listener: MintListener): RowWrite | undefined {
     const { key, request, value } = note
     const dot = { actor: beside.actor, counter: 1 }
-    const wallTime = timeOf(note, [], this.io.now.wallMs)
-    const clusterMs = this.parts.time.ofWrite(this.io.now)
+    const { now } = this.io
+    const [wallTime, clusterMs] = [timeOf(note, [], now.wallMs), this.parts.time.ofWrite(now)]
     const first = { dot, request, wallTime, clusterMs, value, ...expiring(note.expiresAtMs) }
     const record = deltaOf(emptyRecord, note.seen, first)
     const row = { epoch: epochOf(dot.actor), minted: 1, record }
@@ -437,8 +437,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
 
 export interface MintedWrite extends Pick<
   MessageOf<'put-result'>,
-  'dot' | 'stamp' | 'wallTime' | 'siblings'
+  'stamp' | 'wallTime' | 'siblings'
 > {
+  readonly dot: Dot
   /** The write alone, as a record. */
   readonly delta: WholeRecord
 }

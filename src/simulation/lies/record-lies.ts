@@ -70,6 +70,7 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
     expiresAtMs: 0,
     madeAtMs: 0,
     series: [],
+    author: undefined,
     turn: undefined,
     after: []
   })

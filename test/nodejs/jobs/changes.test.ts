@@ -45,7 +45,7 @@ test('a history has each change with its user, and one line for a burst of typin
   expect(errors).toEqual([])
 })
 
-test('only the named roles read a history, and no page writes, skips or renames a line', async () => {
+test('a user cannot write, skip or rename a line of a history, or read one without its role', async () => {
   const { ada, ben, lines } = await firmWith()
   await writingAs({ via: 'erasure', user: 'ben' }, () => edit(ada, {}))
   const all = await lines()

@@ -455,9 +455,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'effects-before-durable',
     breaks: 'effects that wait for a write are performed before it is durable',
     file: 'protocol/replica/replica.ts',
-    find: "this.io.emit({ kind: 'write', batch, then, done,",
-    replace:
-      "for (const early of then) this.io.emit(early); this.io.emit({ kind: 'write', batch, done,"
+    find: "emit({ kind: 'write', batch, then, done,",
+    replace: "for (const early of then) this.io.emit(early); emit({ kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',

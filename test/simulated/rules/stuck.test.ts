@@ -30,7 +30,7 @@ test('the page names a stuck action without its error, and an operator abandons 
     error: { code: 'ERR_ACTION_STUCK', details: { id } }
   })
   const { peer } = shop.stage.process(device) ?? expect.unreachable()
-  expect(stateOfDevice(peer).snapshot()).toBe('refused')
+  expect(stateOfDevice(peer).snapshot()).toBe('saved here')
   expect(problemsOfDevice(peer).snapshot()).toMatchObject([{ id, action: { code: 'stuck' } }])
   const readable = await onServer(each => each.range(answersList(senderOf('ada', device))))
   expect(readable.entries.flatMap(({ texts }) => texts).join()).not.toContain('secret')

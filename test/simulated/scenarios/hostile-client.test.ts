@@ -46,6 +46,7 @@ function put(key: string, context = emptyContext, value = bytes('evil')): Messag
     expiresAtMs: 0,
     madeAtMs: 0,
     series: [],
+    author: undefined,
     turn: undefined,
     after: []
   }

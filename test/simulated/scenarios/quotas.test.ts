@@ -28,6 +28,7 @@ function put(id: number, key: Uint8Array, bytes = 1): Message {
     expiresAtMs: 0,
     madeAtMs: 0,
     series: [],
+    author: undefined,
     turn: undefined,
     after: []
   }

@@ -344,6 +344,7 @@ test('the offline writes that a client of 817c4ac kept as hints are delivered, o
         { ...write, isUpdate: false, expiresAtMs: 0, madeAtMs: 0, series: [] },
         {
           admits: () => true,
+          settled: () => {},
           hints: record => ringPeer.member?.hints.store([ada], key, record),
           minted: () => [],
           refused: ignore,

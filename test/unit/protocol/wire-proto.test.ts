@@ -84,6 +84,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     isUpdate: true,
     madeAtMs: 1_800_000_000_000,
     series: [request],
+    author: Uint8Array.of(123, 125),
     turn: '0000000000000009',
     after: ['0000000000000007', '0000000000000008'],
     expiresAtMs: 7,

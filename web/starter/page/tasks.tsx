@@ -7,6 +7,7 @@ import type { PropsWithChildren } from 'react'
 import { mayTake, type Task } from '../model.ts'
 import { Comments } from './comments.tsx'
 import { TextForm } from './controls.tsx'
+import { History } from './history.tsx'
 import { useShownTeam } from './team.tsx'
 
 export function Tasks() {
@@ -34,6 +35,7 @@ export function Tasks() {
         {list.entries.map(({ id, value }) => (
           <Row key={id} id={id} task={value} taker={takers.get(id)}>
             <Comments task={id} comments={comments.filter(each => each.value.task === id)} />
+            <History task={id} />
           </Row>
         ))}
       </ul>

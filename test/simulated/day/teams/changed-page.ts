@@ -74,6 +74,7 @@ export class ChangedPage {
       expiresAtMs: 0,
       madeAtMs: 0,
       series: [],
+      author: undefined,
       turn: undefined,
       after: []
     })
