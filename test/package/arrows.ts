@@ -150,6 +150,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'bindings/backup/health.ts',
     'bindings/backup/options.ts',
     'bindings/files/reference.ts',
+    'bindings/jobs/hooked.ts',
     'bindings/model/enforce.ts',
     'bindings/space/stored.ts',
     'bindings/teams/ids.ts',

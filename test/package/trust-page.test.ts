@@ -369,6 +369,11 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'an entry that broke the schema before is shown'
     ],
     [
+      'cannot write, skip or rename a line of a history, or read one without its role',
+      'nodejs/jobs/changes.test.ts',
+      'cannot write, skip or rename a line'
+    ],
+    [
       'cannot stop a server by making a rule throw',
       'nodejs/model/server.test.ts',
       'a rule that throws refuses the write'

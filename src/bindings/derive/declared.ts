@@ -41,7 +41,9 @@ export function deriveDeclared(
     const members = summary?.members
     if (members?.length === 0) return []
     const given = rows(source, { id, team, members: members ?? [] })
-    if (!Array.isArray(given as unknown)) return given
+    // The deriver says what is wrong with anything else.
+    const isArray: boolean = Array.isArray(given)
+    if (!isArray) return given
     return given.flatMap(({ value, ...row }) => {
       if ('user' in row !== (scope === 'private'))
         throw new StoreError(

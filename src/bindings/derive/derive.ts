@@ -56,8 +56,10 @@ export function derive<Source, Value, Group = undefined>(
 
 /** Two versions of `rows` would overwrite each other for ever. */
 function replace(peer: Peer, lists: string, derivation: Derivation): void {
-  const running = ((globalThis as { [runningKey]?: Running })[runningKey] ??=
-    new WeakMap() as Running)
+  const running = ((globalThis as { [runningKey]?: Running })[runningKey] ??= new WeakMap<
+    Peer,
+    Map<string, Derivation>
+  >())
   const ofPeer = running.get(peer) ?? new Map<string, Derivation>()
   void ofPeer.get(lists)?.stop()
   running.set(peer, ofPeer.set(lists, derivation))

@@ -3,7 +3,7 @@ import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import { hashOf } from '../teams/ids.ts'
-import { historyOfName } from './names.ts'
+import { historyOfName } from '../../support/history-names.ts'
 import type { HistoryLine } from './types.ts'
 
 export interface StoredLine extends Omit<HistoryLine, 'id' | 'before' | 'after'> {

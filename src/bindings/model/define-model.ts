@@ -4,7 +4,7 @@ import { valueBytesMax } from '../../core/limits.ts'
 import type { CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { historyOfName } from '../history/names.ts'
+import { historyOfName } from '../../support/history-names.ts'
 import { teamLimits } from '../teams/limits.ts'
 import {
   checkedKey,

@@ -1,7 +1,7 @@
 /** Whose space a list, a key or a group of files takes. */
 import { maximalSiblings, type WholeRecord } from '../../core/versions/record.ts'
 import type { CheckedWrite } from '../../core/write-check.ts'
-import { withoutHistory } from '../history/names.ts'
+import { withoutHistory } from '../../support/history-names.ts'
 import { teamOfName } from '../teams/ids.ts'
 import type { CheckedRules } from '../teams/rules.ts'
 

@@ -1,5 +1,5 @@
 /** An app's model: which type the entries of each list have. */
-import { isHistory } from '../../bindings/history/names.ts'
+import { isHistory } from '../../support/history-names.ts'
 import type { CheckedRules } from '../../bindings/teams/rules.ts'
 import { StoreError } from '../../core/errors.ts'
 import type { Collection, CollectionOptions } from '../../store/api/collections.ts'

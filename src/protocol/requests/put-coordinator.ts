@@ -229,8 +229,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       takesHints: record =>
         this.firstOwners.includes(routing.self) ||
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
-      hints: record =>
-        noted.reduce((rows, { batch }) => [...rows, ...batch], hints.store(ownHints, key, record)),
+      hints: record => {
+        const own = hints.store(ownHints, key, record)
+        return noted === none ? own : [...own, ...noted.flatMap(({ batch }) => batch)]
+      },
       minted: write => {
         this.#write = write
         this.parts.inspector?.wrote(key, write.siblings)
@@ -239,7 +241,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
           noted = noted.concat(coordinator.note(note, write.dot, request) ?? [])
         if (!coordinator.hasDiskFailed) this.#replicate()
         const own = acknowledgement(routing.self, this.id, key, ownHints)
-        return noted.reduceRight((later, { then = none }) => [...then, ...later], own)
+        return noted === none ? own : [...noted.flatMap(({ then = none }) => then), ...own]
       },
       settled: () => noted.forEach(({ done }) => done?.()),
       refused: reason => this.#refuse(reason),
