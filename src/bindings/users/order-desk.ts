@@ -42,7 +42,7 @@ export class OrderDesk {
     this.#parts = parts
     this.#orders = open<Order>(ordersList, orders => orders.at(-1))
     this.#answers = open(answersList, bestOf)
-    finishLeftWork({ list: this.#orders, finish: id => this.#takeUp(id) }, parts)
+    finishLeftWork({ list: this.#orders, finish: (id, order) => this.#takeUp(id, order) }, parts)
   }
 
   /** Stores the order, and carries it out here. */
@@ -72,12 +72,12 @@ export class OrderDesk {
   }
 
   /** Another back end may have completed it, or its command may have withdrawn it. */
-  async #takeUp(id: string): Promise<number> {
-    if (this.#running.has(id)) return shownMs
+  async #takeUp(id: string, listed: Order): Promise<number> {
+    const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realSurroundings.wallMs()
+    if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), shownMs)
     const { value: order } = await this.#orders.get(id, majorityOf(this.#parts.peer).read)
-    const leftMs = (order?.dueAt ?? 0) - realSurroundings.wallMs()
-    if (order !== undefined && leftMs <= 0) await this.#complete(id, order)
-    return Math.max(leftMs, shownMs)
+    if (order !== undefined && leftMs(order) <= 0) await this.#complete(id, order)
+    return shownMs
   }
 
   async #complete(id: string, order: Order): Promise<Erasure | undefined> {
