@@ -1,7 +1,7 @@
 /** One day in the life of an app, decided by its seed. `README.md` in this folder explains it. */
 import { Device, type World } from './device.ts'
 import { endDay } from './ending.ts'
-import { faults } from './faults.ts'
+import { faults, type Fault } from './faults.ts'
 import { Ledger, tokensIn } from './ledger.ts'
 import { openOffice, orderFaults } from './orders/events.ts'
 import { Referee } from './orders/referee.ts'
@@ -71,24 +71,9 @@ async function play(world: World): Promise<void> {
   await servers.start(scene.pick(scene.hasRules ? [1, 3] : [1, 1, 1, 3]))
   if (scene.hasRules) await openOffice(world)
   else if (scene.hasTeams) await foundOffice(world)
-  devices.push(new Device(world, 'phone', 'ann', 2))
-  devices.push(
-    new Device(world, 'tablet', scene.hasTeams ? 'bob' : scene.pick(users), scene.pick([1, 1, 2]))
-  )
-  if (scene.hasRules) devices.push(new Device(world, 'laptop', 'joann', 1))
-  else if (scene.oneIn(4))
-    devices.push(new Device(world, 'laptop', scene.hasTeams ? 'ann' : 'bob', 1))
-  for (const device of devices) device.logIn(device.owner)
-  if (scene.hasRules) world.changedPage = new ChangedPage(world, 'joann')
-  else if (scene.hasTeams)
-    world.changedPage = new ChangedPage(world, scene.pick(['joann', 'joann', 'ann']))
+  addDevices(world)
   await scene.pass(2000)
-  // A day has only some of the kinds of faults, so that some days have many of the same kind.
-  const kinds = Object.entries(faults).filter(() => scene.oneIn(scene.hasTeams ? 3 : 2))
-  kinds.push(['offline', faults.offline])
-  if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))
-  else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
-  if (scene.hasStream) kinds.push(...Object.entries(streamFaults).filter(() => scene.oneIn(2)))
+  const kinds = faultsOfDay(scene)
   const later = (act: () => void): void =>
     scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
   for (let step = 0; step < steps; step++) {
@@ -103,13 +88,35 @@ async function play(world: World): Promise<void> {
     // Otherwise most of the day would pass without a server.
     if (scene.hasStream && servers.isChanging && scene.oneIn(2)) await scene.pass(6000)
   }
-  if (scene.hasStream)
-    await loseAtLast(world, () => {
-      for (const device of devices) work(device)
-    })
+  if (scene.hasStream) await loseAtLast(world, work)
   scene.isEnding = true
   await endDay(world)
   world.referee.dayEnds()
+}
+
+function addDevices(world: World): void {
+  const { scene, devices } = world
+  devices.push(new Device(world, 'phone', 'ann', 2))
+  devices.push(
+    new Device(world, 'tablet', scene.hasTeams ? 'bob' : scene.pick(users), scene.pick([1, 1, 2]))
+  )
+  if (scene.hasRules) devices.push(new Device(world, 'laptop', 'joann', 1))
+  else if (scene.oneIn(4))
+    devices.push(new Device(world, 'laptop', scene.hasTeams ? 'ann' : 'bob', 1))
+  for (const device of devices) device.logIn(device.owner)
+  if (scene.hasRules) world.changedPage = new ChangedPage(world, 'joann')
+  else if (scene.hasTeams)
+    world.changedPage = new ChangedPage(world, scene.pick(['joann', 'joann', 'ann']))
+}
+
+/** A day has only some of the kinds of faults, so that some days have many of the same kind. */
+function faultsOfDay(scene: Scene): readonly (readonly [string, Fault])[] {
+  const kinds = Object.entries(faults).filter(() => scene.oneIn(scene.hasTeams ? 3 : 2))
+  kinds.push(['offline', faults.offline])
+  if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))
+  else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
+  if (scene.hasStream) kinds.push(...Object.entries(streamFaults).filter(() => scene.oneIn(2)))
+  return kinds
 }
 
 /** After a while somebody logs in to a device that has no login: its owner, or a guest. */

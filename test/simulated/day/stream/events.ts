@@ -1,5 +1,5 @@
 /** What happens to a machine with a backup stream. */
-import type { World } from '../device.ts'
+import type { Device, World } from '../device.ts'
 import type { Fault } from '../faults.ts'
 import { inChange } from '../teams/events.ts'
 import type { Told } from './invoices.ts'
@@ -53,7 +53,7 @@ export const streamFaults = {
 } satisfies Record<string, Fault>
 
 /** Each day loses a machine at least once, just after its users' last work. */
-export async function loseAtLast(world: World, work: () => void): Promise<void> {
+export async function loseAtLast(world: World, work: (device: Device) => void): Promise<void> {
   const { scene, servers } = world
   const mayLose = (): boolean => !servers.isChanging && servers.machine?.isBackedUp === true
   if (!(await scene.pass(120_000, mayLose)))
@@ -61,7 +61,7 @@ export async function loseAtLast(world: World, work: () => void): Promise<void> 
   // Open actions hurry the pieces, and guests need time to join.
   await scene.pass(scene.pick([3000, 15_000]))
   for (let round = 0; round < 3; round++) {
-    work()
+    for (const device of world.devices) work(device)
     await scene.pass(100 + scene.random.below(500))
   }
   lose(world)
