@@ -122,6 +122,11 @@ const runs: Readonly<Record<string, LongRun>> = {
       'an operator corrects, undoes, imports and erases on the starter, while devices are offline',
     needsBuild: true
   },
+  'lost-machine': {
+    script: 'lost-machine/run.ts',
+    shows: 'the starter loses its machine 30 times under work, and restores itself from S3',
+    needsBuild: true
+  },
   feed: {
     script: 'feed/run.ts',
     shows: 'a back end that is killed, and loses an owner, ends with a true copy of a list'

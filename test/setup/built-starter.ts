@@ -45,8 +45,8 @@ export class BuiltStarter {
     await new Shell(this.folder, `${tool('vite')} build`).succeeds()
   }
 
-  async start(data: string): Promise<Shell> {
-    const variables = { PORT: String(this.#port), DATA: data }
+  async start(data: string, more: Readonly<Record<string, string>> = {}): Promise<Shell> {
+    const variables = { PORT: String(this.#port), DATA: data, ...more }
     const server = new Shell(this.folder, 'exec node server/main.ts', variables)
     await poll('the server', () => server.hasPrinted(this.url), 120_000)
     return server

@@ -1,0 +1,88 @@
+/**
+ * `npm run long -- lost-machine [minio | weed] [--losses 30]`: the starter backs itself up to a real
+ * S3 server, and loses its machine with the disk at random moments, while users work.
+ */
+import assert from 'node:assert/strict'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { bucketLink, type BucketLink } from '../../setup/bucket-link.ts'
+import { BuiltStarter } from '../../setup/built-starter.ts'
+import { Shell } from '../../setup/followed-page.ts'
+import { replaced } from '../../setup/local-proxies.ts'
+import { projectFolder } from '../../setup/project.ts'
+import { poll } from '../../setup/scrape.ts'
+import { Users } from './users.ts'
+
+const { values, positionals } = parseArgs({
+  options: { losses: { type: 'string', default: '30' } },
+  allowPositionals: true
+})
+const invoice = `invoice: defineAction({
+  input: z.object({ team: z.string(), id: z.string() }),
+  decide: async input => ({ ...input, number: await agree(peer, 'invoices', (last = 0) => last + 1) }),
+  apply: ({ team, id, number }, { update }) =>
+    update(collections.team(team).takers, id, old => (old ?? '') + number + ';')
+}),`
+
+for (const name of ['minio', 'weed'] as const) {
+  if (positionals.length > 0 && !positionals.includes(name)) continue
+  const starter = await BuiltStarter.copy()
+  const edit = (file: string, imported: string, before: string, added: string): void => {
+    const path = join(starter.folder, file)
+    writeFileSync(
+      path,
+      `${imported}\n${replaced(readFileSync(path, 'utf8'), [[before, added + before]])}`
+    )
+  }
+  edit('model.ts', "import { counter } from 'dynamesh'", 'done: flag()', 'edits: counter(),')
+  edit('server/rules.ts', "import { agree } from 'dynamesh/agree'", 'take: defineAction', invoice)
+  await starter.build()
+  const bucket = await bucketLink(name, starter.folder)
+  console.log(`${name}: ${await story(starter, bucket)}`)
+  await bucket.stop()
+  rmSync(starter.folder, { recursive: true })
+}
+
+async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string> {
+  const data = join(starter.folder, 'data')
+  // Only the wait for a lost machine is shorter than by default.
+  const start = (): Promise<Shell> =>
+    starter.start(data, { ...bucket.variables, DYNAMESH_BACKUP_TAKEOVER_MS: '4000' })
+  const isBackedUp = async (): Promise<boolean> =>
+    (await fetch(`${starter.url}/mesh/health/backup`)).ok
+  const [users, losses] = [new Users(starter), Number(values.losses)]
+  let app = await start()
+  process.on('exit', code => void (code === 0 || console.log(app.output)))
+  await users.begin()
+  for (let loss = 1; loss <= losses; loss++) {
+    await pause(Math.random() * 15_000)
+    const before = loss % 6 !== 0 ? '' : loss % 12 === 0 ? 'an outage' : 'kill -9'
+    if (before === 'kill -9') {
+      await app.stop('SIGKILL')
+      app = await start()
+    } else if (before === 'an outage') {
+      bucket.isCut = true
+      await poll('the warning', async () => !(await isBackedUp()))
+      const { numbers } = users.done
+      await poll('work without the bucket', () => users.done.numbers > numbers + 5)
+      bucket.isCut = false
+      await poll('the end of the warning', isBackedUp)
+    }
+    if (before !== '') await pause(Math.random() * 1000)
+    await app.stop('SIGKILL')
+    rmSync(data, { recursive: true })
+    app = await start()
+    const [said] = /as of .*/.exec(app.output) ?? assert.fail('the app has not restored itself')
+    console.log(
+      `  loss ${loss}${before && ` after ${before}`}: ${said} ${users.done.numbers} numbers so far.`
+    )
+  }
+  await users.end()
+  await new Shell(projectFolder, `node dist/cli/main.js restore --check --data ${data}`).succeeds()
+  await users.audit()
+  await app.stop()
+  const done = Object.entries(users.done).map(([what, count]) => `${count} ${what}`)
+  return `${losses} losses, and nothing is lost, doubled or back of ${done.join(', ')}`
+}

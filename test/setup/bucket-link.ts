@@ -1,0 +1,49 @@
+/** A real S3 server behind a link that counts requests, and that a test can cut. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { pipeline } from 'node:stream'
+import { startMinio } from './minio.ts'
+import { installed } from './s3-server.ts'
+import { startSeaweed } from './seaweed.ts'
+
+export interface BucketLink {
+  /** Those of a continuous backup in this bucket. */
+  readonly variables: Readonly<Record<string, string>>
+  /** The method and the path of each request, and the bytes that it has sent. */
+  readonly requests: { readonly line: string; readonly bytes: number }[]
+  isCut: boolean
+  stop(): Promise<void>
+}
+
+export async function bucketLink(name: 'minio' | 'weed', folder: string): Promise<BucketLink> {
+  const program = installed(name) ?? assert.fail(`Put ${name} on the PATH. conda-forge has it.`)
+  const { options, stop } = await (name === 'minio' ? startMinio : startSeaweed)(program, folder)
+  const server = createServer((incoming, outgoing) => {
+    const { method, headers, url: path } = incoming
+    if (link.isCut) return void incoming.socket.destroy()
+    link.requests.push({ line: `${method} ${path}`, bytes: Number(headers['content-length'] ?? 0) })
+    const passed = request(options.bucketUrl, { method, headers, path }, answer =>
+      pipeline(answer, outgoing.writeHead(answer.statusCode ?? 502, answer.headers), () => {})
+    )
+    passed.on('error', () => outgoing.destroy())
+    pipeline(incoming, passed, () => {})
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const link: BucketLink = {
+    variables: {
+      DYNAMESH_BACKUP: 's3://files/my-app',
+      DYNAMESH_BACKUP_SECRET: crypto.randomUUID(),
+      AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      AWS_REGION: 'us-east-1',
+      AWS_ACCESS_KEY_ID: options.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: options.secretAccessKey,
+      AWS_SESSION_TOKEN: ''
+    },
+    requests: [],
+    isCut: false,
+    stop: () => (server.close().closeAllConnections(), stop())
+  }
+  return link
+}
