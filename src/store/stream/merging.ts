@@ -1,5 +1,5 @@
 /**
- * Merges small objects into larger ones: 60 pieces into one, 60 of those into one, and so on. The
+ * Merges small objects into larger ones: 30 pieces into one, 30 of those into one, and so on. The
  * pieces stay as they are, so each of their moments can still be restored. They come from memory.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
@@ -12,7 +12,7 @@ interface Held extends Span {
   readonly bytes: Uint8Array
 }
 
-const objectsPerMerge = 60
+const objectsPerMerge = 30
 
 export class Merger {
   /** The objects of pieces that were written, less those that merges have replaced. */
@@ -35,24 +35,25 @@ export class Merger {
     let [start, level] = [held.length - 1, 0]
     while (held[start - objectsPerMerge + 1]?.level === level)
       [start, level] = [start - objectsPerMerge + 1, level + 1]
-    if (level === 0 && !isFull) return undefined
-    const parts = held.splice(isFull ? 0 : start)
-    if (parts.length === 1) return undefined
-    const bytes = concatBytes(...parts.map(part => part.bytes))
-    const merged = { first: (parts[0] as Held).first, last: number, level, bytes }
-    if (!isFull) held.push(merged)
-    return this.#replace(parts, merged)
+    return isFull ? this.#merge(0) : level > 0 ? this.#merge(start, level) : undefined
   }
 
-  /** An object with pieces from before a base would keep them beyond their retention. */
-  startAnew(): void {
-    this.#held = []
+  /** An object with pieces from before and after a base would outlast the retention of the first. */
+  startAnew(): Promise<void> {
+    const merging = this.#merge(0)
     this.objects = 0
+    return merging
   }
 
-  async #replace(parts: readonly Span[], merged: Held): Promise<void> {
-    await this.#bucket.replace(names.pieces(this.#stream, merged), merged.bytes)
+  /** Without a level, the merged object is final, and leaves the memory. */
+  async #merge(start: number, level?: number): Promise<void> {
+    const parts = this.#held.splice(start)
+    if (parts.length < 2) return
+    const span = { first: (parts[0] as Held).first, last: (parts.at(-1) as Held).last }
+    const bytes = concatBytes(...parts.map(part => part.bytes))
+    if (level !== undefined) this.#held.push({ ...span, level, bytes })
     this.objects -= parts.length - 1
+    await this.#bucket.replace(names.pieces(this.#stream, span), bytes)
     await this.#bucket.delete(parts.map(part => names.pieces(this.#stream, part)))
   }
 }

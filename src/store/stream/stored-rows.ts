@@ -87,11 +87,17 @@ export async function sendBlocks(
     await sealed.bucket.replace(name, concatBytes(...frames.splice(0)))
     objects.push(name)
   }
-  for await (const row of rows) {
-    block.push(row)
-    rowBytes += row[0].length + row[1].length
-    if (rowBytes - sealedAtBytes >= backupBlockBytes) await endBlock(false)
+  try {
+    for await (const row of rows) {
+      block.push(row)
+      rowBytes += row[0].length + row[1].length
+      if (rowBytes - sealedAtBytes >= backupBlockBytes) await endBlock(false)
+    }
+    await endBlock(true)
+  } catch (error) {
+    // Nothing is pruned until a base succeeds, so repeated attempts would fill the bucket.
+    if (!signal.aborted) await sealed.bucket.delete(objects).catch(() => undefined)
+    throw error
   }
-  await endBlock(true)
   return { blocks, objects, rowBytes }
 }

@@ -39,7 +39,7 @@ export interface UpkeepParts {
 
 const [hourMs, dayMs] = [3_600_000, 86_400_000]
 /** With more objects of pieces after a base, a new base is sent. */
-const objectsMax = 200
+const objectsMax = 90
 
 export class Upkeep {
   /** Since when the storage may have commits that are in no piece. The next base has them. */
@@ -65,14 +65,13 @@ export class Upkeep {
 
   sent({ last }: Tip, piece: Uint8Array, rowBytes: number): void {
     this.#rowBytes += rowBytes
-    this.#merger.add(last, piece)?.then(
-      () => this.#note(),
-      (error: unknown) => {
-        this.#parts.problems.failed('pruning', error)
-        this.#lookAtMs = 0
-      }
-    )
+    this.#merger.add(last, piece)?.then(() => this.#note(), this.#mergeFailed)
     if (this.#isResting) this.#alarm.ring()
+  }
+
+  readonly #mergeFailed = (error: unknown): void => {
+    this.#parts.problems.failed('pruning', error)
+    this.#lookAtMs = 0
   }
 
   /** A bucket that was away may have come back empty. */
@@ -136,8 +135,8 @@ export class Upkeep {
     await this.#note()
     const fileRows = (await files?.all(sender.tip.id)) ?? []
     const { id: stream, last: from } = await sender.cut()
-    this.#merger.startAnew()
     this.#rowBytes = 0
+    await this.#merger.startAnew().catch(this.#mergeFailed)
     const rows = allRows(storage, fileRows, key => this.#damaged(key))
     const { blocks, objects, rowBytes } = await sendBlocks(sealed, { stream, from }, rows, signal)
     await this.#note()

@@ -139,9 +139,9 @@ export class Users {
     id: string,
     photo: FileReference | null = null
   ): Promise<void> {
-    await device
-      .tasks(team)
-      .update(id, old => ({ title: id, done: false, photo, edits: (old?.edits ?? 0) + 1 }))
+    const tasks = device.tasks(team)
+    if (edits.has(id)) await tasks.update(id, old => old && { ...old, edits: old.edits + 1 })
+    else await tasks.put(id, { title: id, done: false, photo, edits: 1 })
     edits.set(id, (edits.get(id) ?? 0) + 1)
     this.done.edits++
   }

@@ -109,7 +109,8 @@ test('an idle server only holds its stream, and sends no base', async () => {
   const { clock, streamOf, requests, objects } = site()
   await streamOf(await startPeer())
   await clock.advance(2 * dayMs)
-  expect(requests.length / 48).toBeLessThanOrEqual(240 + 10)
+  // In an hour: the heartbeats, their merges, and one look at what is there.
+  expect(requests.length / 48).toBeLessThanOrEqual(240 + 16 + 2)
   expect([...objects.keys()].filter(name => name.includes('base'))).toHaveLength(1)
 })
 
@@ -132,7 +133,7 @@ async function busyDays(editEveryMs: number, given: Partial<StreamTimes>): Promi
     requests.length = 0
     const then = await restored(startMs + (edit + 0.5) * editEveryMs)
     expect(await textsOf(then, 'count')).toEqual([String(edit)])
-    expect(requests.length).toBeLessThanOrEqual(300)
+    expect(requests.length).toBeLessThanOrEqual(100)
   }
   await expect(restored(startMs + hourMs)).rejects.toThrow(/goes back to/)
   expect([has('Lovelace'), warnings]).toEqual([false, []])

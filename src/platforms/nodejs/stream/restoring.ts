@@ -120,12 +120,19 @@ export async function restoreFolder(
   start: BackupStart,
   { folder, cluster }: { readonly folder: string; readonly cluster: string }
 ): Promise<void> {
+  const hasLabel = (): boolean => existsSync(join(folder, appNames.label))
+  const hadLabel = hasLabel()
   const found = await lastMoment(start, cluster)
   if (found === undefined) return
   await fillFolder(folder, async draft => {
     await found.unpack(draft)
     // A folder with a label has lost only its store, or a restore was cut off in it.
-    if (existsSync(join(folder, appNames.label))) return
+    if (hadLabel) return
+    if (hasLabel())
+      throw new StoreError(
+        'ERR_STORE_LOCKED',
+        `Another process has restored ${folder} meanwhile. Run one process on a folder.`
+      )
     for (const name of found.files().keys())
       if (!/^(key$|uploads\/)/.test(name) && existsSync(join(folder, name)))
         throw inTheWayError(join(folder, name))
