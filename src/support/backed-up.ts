@@ -3,7 +3,10 @@
  * backup stream. Otherwise a lost machine could give that number again.
  */
 
-/** Never rejects. While the bucket is away, it resolves without waiting. */
+/**
+ * Never rejects. While the bucket is away, it resolves without waiting. On a server that stops because
+ * another has taken its stream over, it never resolves.
+ */
 export type BackupWait = () => Promise<void>
 
 /** Bundles may have copies of this file. */

@@ -43,6 +43,7 @@ export class BackupStream {
   #sender: Sender | undefined
   #upkeep: Upkeep | undefined
   #pieces = 0
+  #hasGivenWay = false
 
   constructor(peer: Peer, options: StreamOptions) {
     this.#peer = peer
@@ -93,7 +94,12 @@ export class BackupStream {
   /** Resolves when the bucket has all commits so far, or counts as away. */
   async backedUp(): Promise<void> {
     const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush()
-    if (sent === undefined) return
+    if (sent !== undefined) await this.#unlessAway(sent)
+    // The server that has taken over lacks this work, so it ends here, as in a crash.
+    if (this.#hasGivenWay) await new Promise(() => {})
+  }
+
+  async #unlessAway(sent: Promise<unknown>): Promise<void> {
     const isInTime = await within<true>(this.#options.clock, streamWaitMs, done => {
       const end = (): void => {
         this.#waiters.delete(end)
@@ -103,8 +109,6 @@ export class BackupStream {
       void sent.then(end)
     })
     if (isInTime === undefined) this.#away(this.#slowError())
-    // The server that has taken over lacks this work, so nobody may learn of it from this peer.
-    if (this.problems.worst?.code === 'ERR_STORE_LOCKED') await this.#stopPeer()
   }
 
   status(): BackupStatus {
@@ -261,12 +265,9 @@ export class BackupStream {
 
   /** Two servers that do not know each other would both give the next invoice number. */
   #giveWay(error: unknown): void {
+    this.#hasGivenWay = true
     this.problems.failed('holding', error)
     this.abandon()
-    void this.#stopPeer()
-  }
-
-  #stopPeer(): Promise<void> {
-    return this.#peer.stop().catch(() => undefined)
+    this.#peer.stop().catch(() => undefined)
   }
 }

@@ -1,6 +1,6 @@
 /** What a stream asks of its bucket over days, with a real peer and the stream's clock in our hand. */
 import { randomBytes } from 'node:crypto'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { StoreError } from '../../../src/core/errors.ts'
 import { streamUnsentBytesMax, streamWaitMs } from '../../../src/core/limits.ts'
@@ -9,6 +9,7 @@ import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
 import { startPeer as startOn } from '../../../src/store/service/start.ts'
+import { pieceName } from '../../../src/store/stream/format.ts'
 import { Moment } from '../../../src/store/stream/moment.ts'
 import { SealedBucket } from '../../../src/store/stream/sealed-bucket.ts'
 import { BackupStream } from '../../../src/store/stream/stream.ts'
@@ -186,6 +187,18 @@ test('a bucket that hangs holds up one waiter, and deletes that fail are told an
   link.fails = undefined
   await clock.advance(2 * hourMs)
   expect([stream.status().state, objects.size < 80]).toEqual(['ok', true])
+})
+
+test('a server that finds its next piece taken stops, and lets no waiter go on', async () => {
+  const [{ clock, streamOf, objects }, peer] = [site(), await startPeer()]
+  const [stream, told] = [await streamOf(peer), vi.fn<() => void>()]
+  const name = pieceName(1, (stream.tip?.last ?? 0) + 1)
+  objects.set(name, { name, bytes: Uint8Array.of(1), storedAtMs: 0 })
+  await set(peer, 'invoice', '7')
+  void stream.backedUp().then(told)
+  await until(() => peer.stopped().snapshot())
+  await clock.advance(hourMs)
+  expect(told).not.toHaveBeenCalled()
 })
 
 test('large siblings come back, from the base and from pieces', async () => {

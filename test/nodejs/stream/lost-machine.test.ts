@@ -1,4 +1,5 @@
 /** An app that backs itself up, loses its machine, and restores itself. */
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -159,6 +160,17 @@ test('of two new machines one takes over, and the one that was only cut off stop
   await until(() => first.mesh.peer.stopped().snapshot())
   expect(first.warnings.join()).toMatch(/has taken over the backup/)
   await expect(machine({ data: first.data })).rejects.toMatchObject({ code: 'ERR_STORE_LOCKED' })
+})
+
+test('a backup of format 1 opens, and one of a later format is refused', async () => {
+  const { machine, to } = await inFolder()
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'stream-of-format-1.tar.gz'), '-C', to])
+  const { mesh, data } = await machine()
+  expect([await countOf(mesh.peer, 'in the base'), await countOf(mesh.peer)]).toEqual([1, 35])
+  expect(await readFile(join(data, 'notes.txt'), 'utf8')).toBe('a file of the app')
+  await mesh.stop()
+  await writeFile(join(to, 'label'), 'dynamesh stream 2\n')
+  await expect(machine()).rejects.toMatchObject({ code: 'ERR_STORE_VERSION' })
 })
 
 test('a wrong setting starts no empty app, and its error says what to do', async () => {

@@ -1,4 +1,5 @@
 /** The continuous backup of a server under Node.js: its stream, and an app's files. */
+import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
@@ -77,5 +78,5 @@ export async function startBackup(
 async function placeOf(folder: string): Promise<string> {
   const machine = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(hostname)
   const { dev, ino } = await stat(folder)
-  return [machine.trim(), dev, ino].join()
+  return hash('sha256', [machine, dev, ino].join()).slice(0, 16)
 }
