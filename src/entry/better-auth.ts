@@ -9,3 +9,4 @@ export {
   type AccountsOptions,
   type AccountsServer
 } from '../bindings/accounts/adapter.ts'
+export { submitForm, type FormAnswer, type FormAuth } from '../bindings/accounts/forms.ts'

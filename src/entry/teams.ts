@@ -52,3 +52,4 @@ export type {
   Teams,
   TeamsState
 } from '../bindings/teams/types.ts'
+export { guestPass } from '../bindings/teams/invitations.ts'

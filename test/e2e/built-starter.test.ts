@@ -198,7 +198,7 @@ test('an invitation outlasts the sign-up, waits for a yes, and is in no request'
 
   await ben.join()
   await ben.seesPhoto()
-  expect(await page.evaluate(() => sessionStorage.getItem('invitation'))).toBeNull()
+  expect(await page.evaluate(() => localStorage.getItem('invitation'))).toBeNull()
   expect(sent.join()).toContain('/signup')
   expect(sent.join() + server.output).not.toContain(link.slice(-32))
 })

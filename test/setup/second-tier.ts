@@ -20,6 +20,7 @@ export const secondTier: readonly string[] = [
   'test/e2e/real-input.test.ts',
   'test/e2e/rendered.test.ts',
   'test/e2e/site.test.ts',
+  'test/e2e/starter-login.test.ts',
   'test/e2e/team-board-large.test.ts',
   'test/e2e/team-board-start.test.ts',
   'test/e2e/team-board.test.ts',

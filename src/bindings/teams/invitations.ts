@@ -56,3 +56,29 @@ export function isProof({ team, id, signature }: Proof, user: string): boolean {
   if (key?.length !== 32 || bytes?.length !== 64) return false
   return ed25519.verify(bytes, signed(team, user), key, { zip215: false })
 }
+
+/** No user has this name, so a guest pass lets nobody join. */
+const anyGuest = ''
+
+/**
+ * Makes a text that proves that somebody has an invitation, for a sign-up that is closed to all
+ * others. The server checks it with `teams.isGuestPass`. Unlike the code, it lets nobody into the
+ * team, so it may travel in a cookie. It is empty if `code` is no invitation.
+ *
+ * @example document.cookie = `guest=${guestPass(location.hash)}`
+ */
+export function guestPass(code: string): string {
+  try {
+    const { team, id, signature } = proofOf(code, anyGuest)
+    return [team, id, signature].join('.')
+  } catch {
+    return ''
+  }
+}
+
+/** The invitation that a guest pass was made from. */
+export function invitationOfPass(pass: unknown): Proof | undefined {
+  const [team = '', id = '', signature = ''] = String(pass).split('.')
+  const proof = { team, id, signature }
+  return isTeamId(team) && isProof(proof, anyGuest) ? proof : undefined
+}

@@ -17,14 +17,21 @@ import { eraseDeletedTeams, type NamesUnder } from './erasing.ts'
 import { grantsFor, teamsMaxOf } from './grants.ts'
 import { generationOf, isChosenId, isTeamId, randomDigits } from './ids.ts'
 import { lifetimeOf, mustBe } from './inputs.ts'
-import { newInvitation } from './invitations.ts'
+import { invitationOfPass, newInvitation } from './invitations.ts'
 import { teamLimits } from './limits.ts'
 import { Memberships } from './memberships.ts'
 import { errorOf } from './refusals.ts'
 import { settleRestoredLinks } from './restored-links.ts'
 import type { Change } from './roster.ts'
 import { checkedRules, mustBeRole, type AppRules } from './rules.ts'
-import { allTeamsOf, generationIn, membershipsIn, membersIn } from './stored.ts'
+import {
+  aboutId,
+  allTeamsOf,
+  teamListOf,
+  generationIn,
+  membershipsIn,
+  membersIn
+} from './stored.ts'
 import type { ServeTeamsOptions, TeamServer } from './types.ts'
 import { changeByBackEnd, settleLeftChanges } from './unsettled.ts'
 
@@ -130,6 +137,14 @@ export function serveTeamsOn(
       const [invitation, lifetimeMs] = [newInvitation(team), lifetimeOf(given)]
       await make(team, inviting({ id: invitation.id, role, lifetimeMs }))
       return invitation
+    },
+    isGuestPass: async pass => {
+      const invitation = invitationOfPass(pass)
+      if (invitation === undefined) return false
+      const { value } = await teamListOf(peer, invitation.team).get(aboutId, memberships.strict)
+      return (value?.invitations ?? []).some(
+        ({ id, expiresAt }) => id === invitation.id && expiresAt > Date.now()
+      )
     },
     withdraw: async (team, id) => {
       mustBe.id(id)

@@ -338,6 +338,12 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
    */
   withdraw(this: void, team: string, id: string): Promise<void>
   /**
+   * True for the result of `guestPass`, until its invitation expires or is withdrawn.
+   *
+   * @example const maySignUp = await teamServer.isGuestPass('the value of a cookie')
+   */
+  isGuestPass(this: void, pass: string | null | undefined): Promise<boolean>
+  /**
    * Gives a team another name.
    *
    * @example await teamServer.rename('flat', 'Our flat')

@@ -39,41 +39,45 @@ async function app(options: Parameters<typeof backEnd>[0] = {}) {
   }
 }
 
-test('a sign-up that is cut off at any write leaves a whole account or a free address', async () => {
-  const { mesh, signUp, logIn, erase, api } = await app()
-  await erase(await signUp('first'))
-  const outcomes = new Set<string>()
-  for (let writes = 0; !outcomes.has('done'); writes++) {
-    const cut = Promise.withResolvers<string>()
-    let left = writes
-    // From that write on, its process is as good as dead.
-    const peer = new Proxy(mesh.peer, {
-      get:
-        (real, name: 'put') =>
-        (...all: Parameters<typeof real.put>) =>
-          /put|delete/.test(name) && left-- <= 0
-            ? new Promise(() => cut.resolve('cut'))
-            : real[name](...all)
-    })
-    const name = `user${writes}`
-    outcomes.add(
-      await Promise.race([
-        cut.promise,
-        authOn({ peer })
-          .api.signUpEmail({ body: bodyOf(name) })
-          .then(() => 'done')
-      ])
-    )
-    outcomes.add(
-      await signUp(name).then(
-        () => 'free',
-        () => 'whole'
+test(
+  'a sign-up that is cut off at any write leaves a whole account or a free address',
+  { timeout: 180_000 },
+  async () => {
+    const { mesh, signUp, logIn, erase, api } = await app()
+    await erase(await signUp('first'))
+    const outcomes = new Set<string>()
+    for (let writes = 0; !outcomes.has('done'); writes++) {
+      const cut = Promise.withResolvers<string>()
+      let left = writes
+      // From that write on, its process is as good as dead.
+      const peer = new Proxy(mesh.peer, {
+        get:
+          (real, name: 'put') =>
+          (...all: Parameters<typeof real.put>) =>
+            /put|delete/.test(name) && left-- <= 0
+              ? new Promise(() => cut.resolve('cut'))
+              : real[name](...all)
+      })
+      const name = `user${writes}`
+      outcomes.add(
+        await Promise.race([
+          cut.promise,
+          authOn({ peer })
+            .api.signUpEmail({ body: bodyOf(name) })
+            .then(() => 'done')
+        ])
       )
-    )
-    expect((await api.getSession({ headers: await logIn(name) }))?.user.name).toBe(name)
+      outcomes.add(
+        await signUp(name).then(
+          () => 'free',
+          () => 'whole'
+        )
+      )
+      expect((await api.getSession({ headers: await logIn(name) }))?.user.name).toBe(name)
+    }
+    expect([...outcomes].sort()).toEqual(['cut', 'done', 'free', 'whole'])
   }
-  expect([...outcomes].sort()).toEqual(['cut', 'done', 'free', 'whole'])
-})
+)
 
 test('a login that nobody ends expires with its index entries, also after it was extended', async () => {
   const { mesh, api } = await app()

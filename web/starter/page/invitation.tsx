@@ -1,13 +1,17 @@
 /** The guest's side of an invitation. Its code is a secret: after a `#`, it gets into no log. */
+import { guestPass } from 'dynamesh/teams'
 import { useEffect, useState } from 'react'
 
 export const linkOf = (code: string) => `${location.origin}/#invitation=${code}`
 
-/** Moves a code out of the address bar, to where it outlasts a login or a sign-up in this tab. */
+/** Moves a code out of the address bar, and keeps it for a day: a sign-up's mail opens a new tab. */
 export function keepInvitation() {
   const [, code] = location.hash.split('#invitation=')
+  if (!/(^| )guest=/.test(document.cookie)) localStorage.removeItem('invitation')
   if (!code) return
-  sessionStorage.setItem('invitation', code)
+  localStorage.setItem('invitation', code)
+  // With INVITE_ONLY, the sign-up asks for this.
+  document.cookie = `guest=${guestPass(code)}; max-age=86400; samesite=lax`
   history.replaceState(null, '', location.pathname + location.search)
 }
 
@@ -16,7 +20,7 @@ export function Invitation({ join }: { join: (code: string) => Promise<void> }) 
   const [code, setCode] = useState<string | null>(null)
   const [isJoining, setJoining] = useState(false)
   useEffect(() => {
-    const read = () => setCode(sessionStorage.getItem('invitation'))
+    const read = () => setCode(localStorage.getItem('invitation'))
     read()
     // `main.tsx` listens first, so the code of a pasted link is kept by then.
     addEventListener('hashchange', read)
@@ -25,7 +29,7 @@ export function Invitation({ join }: { join: (code: string) => Promise<void> }) 
   if (!code) return null
 
   function forget() {
-    sessionStorage.removeItem('invitation')
+    localStorage.removeItem('invitation')
     setCode(null)
   }
   const accept = async () => {

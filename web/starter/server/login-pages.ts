@@ -1,61 +1,119 @@
-/** The forms at `/login` and `/signup`. They need no script. */
+/** The forms of the login. They need no script. */
 import type { Auth } from 'better-auth'
-import { fromNodeHeaders } from 'better-auth/node'
+import { submitForm } from 'dynamesh/better-auth'
 import { Router, urlencoded } from 'express'
 import { sampleLinks } from './sample-login.ts'
 import { isDevelopment, origin } from './settings.ts'
 
-type Fields = Partial<Record<'name' | 'email' | 'password', unknown>>
+const inputs = {
+  email: ['Email', 'type="email" autocomplete="username" autofocus'],
+  name: ['Name', 'autocomplete="name" maxlength="40"'],
+  password: ['Password', 'type="password" autocomplete="current-password" minlength="8"'],
+  newPassword: ['New password', 'type="password" autocomplete="new-password" minlength="8"']
+}
+
+interface Form {
+  title: string
+  fields: (keyof typeof inputs)[]
+  /** Its route at Better Auth. */
+  route: string
+  /** What the user is told, if the form has worked and has not logged her in. */
+  done?: string
+}
+
+const forms: Record<string, Form> = {
+  '/login': { title: 'Log in', fields: ['email', 'password'], route: '/sign-in/email' },
+  '/signup': {
+    title: 'Sign up',
+    fields: ['email', 'password', 'name'],
+    route: '/sign-up/email',
+    done: 'We have sent you a mail. Open its link to confirm your address.'
+  },
+  '/forgot-password': {
+    title: 'Reset your password',
+    fields: ['email'],
+    route: '/request-password-reset',
+    done: 'If this address has an account, we have sent it a link, which works for an hour.'
+  },
+  '/new-password': {
+    title: 'Set a new password',
+    fields: ['newPassword'],
+    route: '/reset-password',
+    done: 'Your password is changed, and your logins have ended.'
+  }
+}
+
+/** Where Better Auth's own words would not tell the user what to do. */
+const problems: Record<string, string> = {
+  EMAIL_NOT_VERIFIED: 'Confirm your address first. We have sent you a new link.',
+  INVALID_TOKEN: 'This link has expired, or has been used. Ask for a new one.',
+  INVALID_ORIGIN: `Open this app at ${origin}, or set APP_URL to its address.`,
+  RESET_PASSWORD_DISABLED: 'This app sends no mail yet. Ask its owner to set SMTP_URL.'
+}
 
 const escaped = (text: unknown = '') =>
   String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt(0)};`)
 
-function page(isNew: boolean, { name, email }: Fields = {}, problem?: string) {
-  const title = isNew ? 'Sign up' : 'Log in'
-  const nameField = `<label>Name <input name="name" value="${escaped(name)}" autocomplete="name" maxlength="40" required></label>`
+function page(title: string, content: string) {
+  const links = ['/login', '/signup', '/forgot-password']
+    .filter(path => forms[path]?.title !== title)
+    .map(path => `<a href="${path}">${forms[path]?.title}</a>`)
   return `<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="referrer" content="strict-origin">
 <title>${title}</title>
 <link rel="icon" href="/icon.svg">
 <link rel="stylesheet" href="/style.css">
 <main class="login card">
   <h1>${title}</h1>
-  ${problem ? `<p role="alert">${escaped(problem)}</p>` : ''}
-  <form method="post">
-    <label>Email <input name="email" value="${escaped(email)}" type="email" autocomplete="username" required autofocus></label>
-    <label>Password <input name="password" type="password" autocomplete="${isNew ? 'new' : 'current'}-password" minlength="8" required></label>
-    ${isNew ? nameField : ''}
-    <button>${title}</button>
-  </form>
-  <p>${isNew ? 'Have an account? <a href="/login">Log in</a>' : 'New here? <a href="/signup">Sign up</a>'}</p>
+  ${content}
+  <p>${links.join(' · ')}</p>
   ${isDevelopment ? sampleLinks : ''}
 </main>`
 }
 
-export function loginPages(auth: Auth) {
-  const routes = Router()
-  for (const isNew of [false, true])
-    routes
-      .route(isNew ? '/signup' : '/login')
-      .get((_request, response) => void response.send(page(isNew)))
-      .post(urlencoded(), async (request, response) => {
-        const { name, email, password } = (request.body ?? {}) as Fields
-        const refuse = (status: number, problem = 'That has failed. Try again.') =>
-          void response.status(status).send(page(isNew, { name, email }, problem))
-        // Another site's form could log a visitor in to an account of its own.
-        if (request.get('origin') !== origin)
-          return refuse(403, `Open this app at ${origin}, or set APP_URL to its address.`)
+function formPage({ title, fields }: Form, typed: Record<string, unknown> = {}, problem?: string) {
+  const labels = fields.map(name => {
+    // A password manager suggests a password only for a field that asks for a new one.
+    const [label, attributes] =
+      inputs[name === 'password' && fields.includes('name') ? 'newPassword' : name]
+    const value = /password/i.test(name) ? '' : escaped(typed[name])
+    return `<label>${label} <input name="${name}" value="${value}" ${attributes} required></label>`
+  })
+  const alert = problem ? `<p role="alert">${escaped(problem)}</p>` : ''
+  return page(
+    title,
+    `${alert}<form method="post">${labels.join('')}<button>${title}</button></form>`
+  )
+}
 
-        // Unlike `auth.api`, the handler limits the rate.
-        const headers = fromNodeHeaders({ ...request.headers, 'content-type': 'application/json' })
-        const body = JSON.stringify({ name, email, password })
-        const url = `${origin}/api/auth/${isNew ? 'sign-up' : 'sign-in'}/email`
-        const answer = await auth.handler(new Request(url, { method: 'POST', headers, body }))
-        if (answer.ok)
-          return response.append('set-cookie', answer.headers.getSetCookie()).redirect(303, '/')
-        const { message } = (await answer.json().catch(() => ({}))) as { message?: string }
-        refuse(answer.status, message)
+export function loginPages(auth: Auth) {
+  const routes = Router().get('/confirmed', ({ query }, response) => {
+    const text = query['error']
+      ? 'This link has expired. Log in to get a new one.'
+      : 'Your address is confirmed.'
+    response.send(page('Your address', `<p>${text}</p>`))
+  })
+  for (const [path, form] of Object.entries(forms))
+    routes
+      .route(path)
+      .get((_request, response) => void response.send(formPage(form)))
+      .post(urlencoded(), async ({ headers, query, body }, response) => {
+        const typed = (body ?? {}) as Record<string, unknown>
+        const {
+          status,
+          problem,
+          code = '',
+          cookies
+        } = await submitForm(auth, form.route, headers, {
+          ...Object.fromEntries(form.fields.map(name => [name, typed[name]])),
+          token: query['token'],
+          callbackURL: '/confirmed'
+        })
+        if (problem) response.status(status).send(formPage(form, typed, problems[code] ?? problem))
+        else if (cookies.length > 0) response.append('set-cookie', cookies).redirect(303, '/')
+        else response.send(page(form.title, `<p>${form.done}</p>`))
       })
   return routes
 }

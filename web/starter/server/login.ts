@@ -1,6 +1,6 @@
 /** Accounts with passwords, by Better Auth. They are in the store, so a backup has them. */
 import { betterAuth, type BetterAuthOptions } from 'better-auth'
-import { createAuthMiddleware } from 'better-auth/api'
+import { APIError, createAuthMiddleware } from 'better-auth/api'
 import { toNodeHandler } from 'better-auth/node'
 import { isStoreError } from 'dynamesh'
 import { dynameshAdapter } from 'dynamesh/better-auth'
@@ -8,18 +8,65 @@ import { collectionsOf } from 'dynamesh/teams'
 import { Router, text } from 'express'
 import { model, nameLengthMax } from '../model.ts'
 import { loginPages } from './login-pages.ts'
+import type { Mail } from './mail.ts'
 import type { Mesh } from './rules.ts'
 import { sampleLogin } from './sample-login.ts'
-import { isDevelopment, origin } from './settings.ts'
+import { founders, isDevelopment, origin, smtpUrl } from './settings.ts'
 
 export async function openLogin(mesh: Mesh) {
+  const hasMail = smtpUrl !== undefined || isDevelopment
+  const mail = ({ email }: { email: string }, subject: string, text: string) =>
+    mesh.jobs.start('mail', { to: email, subject, text } satisfies Mail)
   const options: BetterAuthOptions = {
     baseURL: origin,
     // Development has accounts of its own, so its sample users never reach production.
     database: dynameshAdapter(mesh, { name: isDevelopment ? 'development' : 'main' }),
     secret: process.env['BETTER_AUTH_SECRET'] || mesh.secretFor('accounts'),
-    emailAndPassword: { enabled: true },
-    rateLimit: { enabled: true },
+    emailAndPassword: {
+      enabled: true,
+      requireEmailVerification: smtpUrl !== undefined,
+      revokeSessionsOnPasswordReset: true,
+      ...(hasMail && {
+        sendResetPassword: ({ user, token }) =>
+          mail(
+            user,
+            'Reset your password',
+            `Set a new one at ${origin}/new-password?token=${token}`
+          ),
+        // Only the owner of an address learns why its sign-up has made no account.
+        onExistingUserSignUp: ({ user }) =>
+          mail(user, 'You have an account', `Log in, or go to ${origin}/forgot-password`)
+      })
+    },
+    ...(hasMail && {
+      emailVerification: {
+        sendOnSignUp: true,
+        sendOnSignIn: true,
+        sendVerificationEmail: ({ user, url }) =>
+          mail(user, 'Confirm your address', `If it was you who signed up, open ${url}`)
+      }
+    }),
+    user: {
+      deleteUser: {
+        enabled: true,
+        beforeDelete: async ({ id }) => void (await mesh.users.erase(id))
+      }
+    },
+    rateLimit: { enabled: true, customRules: { '/delete-user': { window: 10, max: 3 } } },
+    databaseHooks: {
+      user: {
+        create: {
+          // Every way to sign up passes here. Only the sample users come without a request.
+          async before({ email }, request) {
+            if (!request || founders === undefined || founders.includes(email)) return
+            if (await mesh.teams.isGuestPass(request.getCookie('guest'))) return
+            throw new APIError('BAD_REQUEST', {
+              message: 'To sign up, first open the link of an invitation.'
+            })
+          }
+        }
+      }
+    },
     hooks: {
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user

@@ -23,7 +23,10 @@ export async function sampleLogin(auth: Auth) {
       const email = `${id}@sample.invalid`
       if (!(await accounts.findUserById(id))) {
         const account = { userId: id, accountId: id, password: await password.hash(secret) }
-        await accounts.createUser({ id, name: id, email }, { method: 'email-password' })
+        await accounts.createUser(
+          { id, name: id, email, emailVerified: true },
+          { method: 'email-password' }
+        )
         await accounts.linkAccount({ ...account, providerId: 'credential' })
       }
       const body = { email, password: secret }

@@ -12,8 +12,20 @@ export const host = env['HOST'] || '127.0.0.1'
 export const data = env['DATA'] || 'data'
 /** The proxies that may say who a visitor is. `startServer` believes the same ones. */
 export const proxies = ['loopback', ...(env['DYNAMESH_PROXIES']?.match(/[^,\s]+/g) ?? [])]
+  // Express takes the network of all addresses only in two halves.
+  .flatMap(
+    proxy =>
+      ({ '0.0.0.0/0': ['0.0.0.0/1', '128.0.0.0/1'], '::/0': ['::/1', '8000::/1'] })[proxy] ?? proxy
+  )
 
 const url = env['APP_URL'] || `http://localhost:${port}`
 if (!/^https?:\/\/[^/]+\/?$/.test(url))
   throw new Error('Set APP_URL to the address that users open, such as https://tasks.example.')
 export const { origin } = new URL(url)
+
+export const smtpUrl = URL.parse(env['SMTP_URL'] ?? '') ?? undefined
+if (env['SMTP_URL'] && !/^smtps?:$/.test(smtpUrl?.protocol ?? ''))
+  throw new Error('Write SMTP_URL as smtps://USER:PASSWORD@HOST, with the password URL-encoded.')
+
+/** If there are any, only these addresses may sign up without an invitation. */
+export const founders = env['INVITE_ONLY']?.toLowerCase().match(/[^,\s]+/g) ?? undefined
