@@ -1,8 +1,10 @@
 /**
  * `npm run bench -- accounts [--accounts 1000,100000] [--ended 10000]`: Better Auth on one server's
  * folder, beside an SQLite file on the same disk. The password hash is left out, and timed alone.
+ * The times are medians of CPU time.
  */
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,8 +13,12 @@ import { parseArgs } from 'node:util'
 import { betterAuth } from 'better-auth'
 import { hashPassword } from 'better-auth/crypto'
 import { getMigrations } from 'better-auth/db/migration'
+import { Indexes } from '../../src/bindings/accounts/indexes.ts'
+import { basicSchema } from '../../src/bindings/accounts/schema.ts'
+import { listOf } from '../../src/bindings/accounts/store.ts'
 import { dynameshAdapter } from '../../src/entry/better-auth.ts'
 import { startServer } from '../../src/entry/server.ts'
+import { realSurroundings } from '../../src/support/surroundings.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../setup/accounts.ts'
 import { printTable } from '../setup/table.ts'
 
@@ -35,20 +41,51 @@ const auths = {
   dynamesh: betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) }),
   SQLite: betterAuth({ ...quickOptions, database: sqlite })
 }
+const store = { peer: mesh.peer, surroundings: realSurroundings, name: 'main' }
 const bodyOf = (at: number) => ({ name: 'User', email: `user${at}@tasks.example`, password })
 const median = (times: number[]) =>
   `${times.sort((a, b) => a - b)[times.length >> 1]?.toFixed(2)} ms`
 
 async function timed<Result>(times: number[], work: () => Promise<Result>) {
-  const startMs = performance.now()
+  const before = process.cpuUsage()
   const result = await work()
-  times.push(performance.now() - startMs)
+  const { user, system } = process.cpuUsage(before)
+  times.push((user + system) / 1000)
   return result
 }
 
 async function inBulk(from: number, to: number, work: (at: number) => Promise<unknown>) {
   for (let at = from; at < to; at += 100)
     await Promise.all(Array.from({ length: Math.min(100, to - at) }, (_, step) => work(at + step)))
+}
+
+/** Writes the rows as a sign-up leaves them, in a tenth of its time. */
+async function addAccount(at: number) {
+  const [id, { email, name }, now] = [randomUUID(), bodyOf(at), new Date().toISOString()]
+  const ofTables = {
+    user: { email, name, emailVerified: 0 },
+    account: {
+      userId: id,
+      accountId: id,
+      providerId: 'credential',
+      password: `hash of ${password}`
+    }
+  }
+  for (const [table, fields] of Object.entries(ofTables)) {
+    const row = { id, createdAt: now, updatedAt: now, ...fields }
+    const names = Object.keys(row)
+    sqlite.prepare(`INSERT INTO ${table} (${names.join()}) VALUES (:${names.join(', :')})`).run(row)
+    const state = {
+      promised: [1, ''],
+      accepted: [1, ''],
+      isAgreed: true,
+      value: { format: 1, row }
+    }
+    await mesh.peer.put([listOf(store, table), id], null, JSON.stringify(state))
+    const indexed = basicSchema.get(table)?.indexes.map(index => index.fields) ?? []
+    for (const entry of new Indexes(store, table, []).entriesOf(row, indexed))
+      await mesh.peer.put(entry, null, '')
+  }
 }
 
 const logIn = async (name: keyof typeof auths, at: number) =>
@@ -58,17 +95,7 @@ const rows: string[][] = []
 let made = 0
 for (const count of values.accounts.split(',').map(Number)) {
   sqlite.exec('BEGIN')
-  for (const { $context } of Object.values(auths)) {
-    const { adapter } = await $context
-    await inBulk(made, count, async at => {
-      const { id } = await adapter.create<object, { id: string }>({
-        model: 'user',
-        data: bodyOf(at)
-      })
-      const data = { userId: id, accountId: id, providerId: 'credential', updatedAt: new Date() }
-      await adapter.create({ model: 'account', data: { ...data, password: `hash of ${password}` } })
-    })
-  }
+  await inBulk(made, count, addAccount)
   sqlite.exec('COMMIT')
   const times = (['dynamesh', 'SQLite'] as const).map(name => ({
     name,
@@ -76,7 +103,7 @@ for (const count of values.accounts.split(',').map(Number)) {
     first: [],
     later: []
   }))
-  for (let round = 0; round < 500; round++)
+  for (let round = 0; round < 300; round++)
     for (const { name, logins, first, later } of times) {
       const headers = await timed(logins, () => logIn(name, (round * 7919) % count))
       for (const checks of [first, later])

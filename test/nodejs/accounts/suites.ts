@@ -12,6 +12,7 @@ import { dynameshAdapter } from '../../../src/entry/better-auth.ts'
 import { createPeer, type Peer } from '../../../src/entry/nodejs.ts'
 import { patienceMs } from '../../setup/patience.ts'
 import { addressOf, reachableMembers, until } from '../../setup/peers.ts'
+import { isLong } from '../../setup/sample.ts'
 
 export async function runSuites(servers: number) {
   const peers: Peer[] = []
@@ -37,8 +38,8 @@ export async function runSuites(servers: number) {
     runMigrations() {},
     tests: [
       normalTestSuite(),
-      joinsTestSuite(),
-      uuidTestSuite(),
+      // These repeat the first suite with other options, which takes minutes on three servers.
+      ...(servers === 1 || isLong ? [joinsTestSuite(), uuidTestSuite()] : []),
       caseInsensitiveTestSuite(),
       authFlowTestSuite(),
       transactionsTestSuite()
