@@ -57,7 +57,10 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
   process.on('exit', code => void (code === 0 || console.log(app.output)))
   await users.begin()
   for (let loss = 1; loss <= losses; loss++) {
-    await pause(Math.random() * 15_000)
+    // Every fifth loss may come before the devices are back from the last one.
+    const last = users.done.numbers
+    if (loss % 5 !== 0) await poll('the users go on', () => users.done.numbers > last)
+    await pause(Math.random() * 8000)
     const before = loss % 6 !== 0 ? '' : loss % 12 === 0 ? 'an outage' : 'kill -9'
     if (before === 'kill -9') {
       await app.stop('SIGKILL')

@@ -170,7 +170,7 @@ export class Users {
 
   async #upload(host: User, id: string): Promise<void> {
     const bytes = randomBytes(30_000)
-    const photo = await host.device.files.add(`tasks:${host.team}`, new Blob([bytes]))
+    const photo = await host.device.files.add(host.device.tasks(host.team).list, new Blob([bytes]))
     host.photos.set(photo, bytes)
     await this.#edit(host.device, host, id, photo)
     this.done.uploads++
