@@ -16,9 +16,20 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^NotImplemented/, 'Use a bucket that has conditional writes (If-None-Match).']
 ]
 
+const attemptsMax = 4
+
 export function s3Objects(s3: S3Bucket, location: string): Bucket {
-  const failed = (cause: unknown): never => {
-    throw bucketError(location, cause)
+  /** One connection that breaks must not end a restore of thousands of objects. */
+  async function ask<Answer>(request: () => Promise<Answer>): Promise<Answer> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await request()
+      } catch (error) {
+        // That is how `fetch` tells a broken connection from a timeout.
+        const isBroken = isStoreError(error) && error.cause instanceof TypeError
+        if (!isBroken || attempt === attemptsMax) throw bucketError(location, error)
+      }
+    }
   }
   async function list(prefix: string): Promise<readonly BucketObject[]> {
     const objects: BucketObject[] = []
@@ -28,11 +39,11 @@ export function s3Objects(s3: S3Bucket, location: string): Bucket {
   }
   return {
     location,
-    create: (name, bytes) => s3.put(name, bytes, { 'if-none-match': '*' }).catch(failed),
-    replace: async (name, bytes) => void (await s3.put(name, bytes).catch(failed)),
-    read: name => s3.whole(name).catch(failed),
-    list: prefix => list(prefix).catch(failed),
-    delete: names => s3.deleteAll(names).catch(failed)
+    create: (name, bytes) => ask(() => s3.put(name, bytes, { 'if-none-match': '*' })),
+    replace: async (name, bytes) => void (await ask(() => s3.put(name, bytes))),
+    read: name => ask(() => s3.whole(name)),
+    list: prefix => ask(() => list(prefix)),
+    delete: names => ask(() => s3.deleteAll(names))
   }
 }
 

@@ -49,7 +49,11 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
   const data = join(starter.folder, 'data')
   // Only the wait for a lost machine is shorter than by default.
   const start = (): Promise<Shell> =>
-    starter.start(data, { ...bucket.variables, DYNAMESH_BACKUP_TAKEOVER_MS: '4000' })
+    starter.start(data, {
+      ...bucket.variables,
+      DYNAMESH_BACKUP_TAKEOVER_MS: '4000',
+      NODE_COMPILE_CACHE: join(starter.folder, 'compiled')
+    })
   const isBackedUp = async (): Promise<boolean> =>
     (await fetch(`${starter.url}/mesh/health/backup`)).ok
   const [users, losses] = [new Users(starter), Number(values.losses)]

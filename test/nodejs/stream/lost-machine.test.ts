@@ -114,6 +114,21 @@ test('commits that are only on the disk are sent after a start, also one without
   expect(await countOf((await machine()).mesh.peer)).toBe(2)
 })
 
+test('a restore outlasts connections that break', async () => {
+  const { machine, bucket } = inBucket()
+  const first = await machine()
+  await addOne(first.mesh.peer)
+  await first.mesh.stop()
+  const seen = new Set<string | undefined>()
+  const { mesh } = await machine({}, (request, answer) => {
+    const listener =
+      seen.has(request.url) || request.url?.includes('?') ? bucket.serve : unreachable
+    seen.add(request.url)
+    listener(request, answer)
+  })
+  expect(await countOf(mesh.peer)).toBe(1)
+})
+
 test('a bucket that comes back empty is filled again', async () => {
   const { machine, bucket } = inBucket()
   const first = await machine()
