@@ -43,6 +43,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'full-disk/run.ts',
     shows: 'users log in, read and delete on a disk without a free byte; needs root'
   },
+  image: {
+    script: 'image/run.ts',
+    shows: "buildah builds the starter's Dockerfile, and the image runs; needs root",
+    needsBuild: true
+  },
   workerd: {
     script: 'installing/workerd.ts',
     shows: "a client works inside Cloudflare's workerd"

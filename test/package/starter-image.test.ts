@@ -49,8 +49,8 @@ const commandOf = (step = ''): string =>
     .map(word => `'${word.replaceAll("'", String.raw`'\''`)}'`)
     .join(' ')
 
-test('the image has one port and one volume, and does not run as root', () => {
-  expect([all('EXPOSE'), all('VOLUME'), all('USER')]).toEqual([['3000'], ['/data'], ['node']])
+test('the image has one port, a user by number, and no VOLUME, which Railway refuses', () => {
+  expect([all('EXPOSE'), all('VOLUME'), all('USER')]).toEqual([['3000'], [], ['1000:1000']])
 })
 
 test('no data and no secret is sent to the build', () => {
@@ -79,7 +79,7 @@ async function buildImage(folder: string, app: string): Promise<string> {
           verbatimSymlinks: true
         })
     }
-    // Only an image has the user `node`.
+    // Only root may give a folder away.
     const script = rest.replace(/ && chown .*/, '').replaceAll(' /data', ` ${folder}/data`)
     if (word === 'RUN') await new Shell(stage, script).succeeds()
   }

@@ -7,16 +7,17 @@ COPY package.json package-lock.json ./
 COPY vendor vendor
 RUN npm ci --no-audit --no-fund
 COPY . .
-RUN npm run build && npm prune --omit=dev --no-audit --no-fund && rm -r vendor
+# Better Auth names Vitest as an optional peer, so --omit=dev alone would keep that, and Vite.
+RUN npm run build && npm pkg delete devDependencies && npm prune --omit=dev --no-audit --no-fund && rm -r vendor
 
 FROM docker.io/library/node:24-slim
 WORKDIR /app
 COPY --from=build /app .
-RUN mkdir -m 700 /data && chown node:node /data
+RUN mkdir -m 700 /data && chown 1000:1000 /data
 # With this PATH, `dynamesh status --data /data` works in the container.
 ENV NODE_ENV=production HOST=0.0.0.0 PORT=3000 DATA=/data PATH=/app/node_modules/.bin:$PATH
-USER node
-VOLUME /data
+# Kubernetes can tell only by a number that this is not root. Mount a volume at /data.
+USER 1000:1000
 EXPOSE 3000
 HEALTHCHECK --start-period=5m CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.PORT}/mesh/health`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
 # The flag saves about 100 MB of memory.

@@ -16,6 +16,7 @@ import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
+import { nameEngineFiles } from './traced-engine.ts'
 
 /** First byte of every key: what the row is. */
 const Space = { meta: 0, row: 1, damaged: 2 } as const
@@ -248,6 +249,7 @@ export async function loadEngine(): Promise<typeof import('classic-level')> {
     // A native module cannot be bundled. Turbopack reads this comment too.
     return await import(/* webpackIgnore: true */ 'classic-level')
   } catch (cause) {
+    nameEngineFiles()
     // The runtime's own words name the cause, such as a permission that Deno was not given.
     const [reason] = String(cause).split('\n')
     const message = `The storage engine classic-level does not load on ${process.platform}-${process.arch} (${reason}). See docs/guides/installing.md in the package, or choose another storage.`

@@ -68,7 +68,7 @@ export class Routes {
     if (isBelow(pathname, paths.files)) return files(request, extra)
     if (isBelow(pathname, paths.sessions))
       return this.#withCluster(request, await sessions(request, extra))
-    if (request.headers.has('sec-websocket-key')) this.#missedUpgrade()
+    if (request.headers.has('sec-websocket-key')) this.#missedUpgrade(request)
     return fail(
       404,
       'ERR_USAGE',
@@ -110,7 +110,12 @@ export class Routes {
     return true
   }
 
-  #missedUpgrade(): void {
+  #missedUpgrade({ headers }: Request): void {
+    if (headers.has('upgrade') && /upgrade/i.test(headers.get('connection') ?? ''))
+      return this.#parts.settings.logger.warn(
+        'A request for a WebSocket has reached mesh.handle, which cannot take it. dynamesh needs a ' +
+          'server of node:http, also on Bun and Deno: make one, and pass it to mesh.attach.'
+      )
     this.#missedUpgradeAtMs = performance.now()
     this.#parts.settings.logger.warn(
       `A request for a WebSocket has come without its upgrade. Let your proxy pass on the headers Upgrade and Connection for ${meshPath}/.`

@@ -12,6 +12,7 @@ import { createTarPacker } from 'modern-tar'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { appNames, savedFilesIn, type AppLabel } from '../../platforms/nodejs/app/layout.ts'
+import { printableJson } from '../../support/escape.ts'
 import { reasonOf } from '../../support/text.ts'
 import type { LocalAccess } from '../access/access.ts'
 import { checkBackup } from '../report/backup-summary.ts'
@@ -82,16 +83,30 @@ async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSum
   const uploads = join(folder, appNames.uploads)
   if ((await unlessMissing(lstat(uploads))) !== undefined) await stat(uploads)
   let files = 0
-  for await (const name of savedFilesIn(folder, '')) {
+  const leftOut = (name: string, why: string): void =>
+    terminal.note(`${printableJson(name)} is not saved: ${why}.`)
+  for await (const name of savedFilesIn(folder, '', undefined, leftOut)) {
     const file = join(folder, name)
     // A user may upload a database too, and that is only bytes.
     const isOwn = !name.startsWith(`${appNames.uploads}/`)
     if (isOwn && (await isPartOfDatabase(file))) continue
+    if (isOwn && (await isBackup(file))) {
+      leftOut(name, 'it is a backup, and would be lost with this folder. Keep it elsewhere')
+      continue
+    }
     const source =
       isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch, saving.access) : file
     if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
   }
   return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }
+}
+
+/** Each backup would have all earlier ones. Nothing is compressed, so its first name can be read. */
+async function isBackup(file: string): Promise<boolean> {
+  await using handle = await unlessMissing(open(file))
+  const head = Buffer.alloc(32)
+  await handle?.read(head)
+  return head.readUInt16BE() === 0x1f_8b && head.includes(`${appNames.label}\0`)
 }
 
 /** An archive needs each size first. Gives `undefined` for an app server that stores nothing. */

@@ -40,6 +40,11 @@ export const backupCommand: Command = {
     const access = await localAccess(invocation, terminal)
     const folder = dataFolder(invocation, terminal)
     const label = await readLabel(folder)
+    if (label !== undefined)
+      await access.status().catch((error: unknown) => {
+        terminal.note(`To back up a stopped app, copy its folder: cp -RLp ${folder} COPY`)
+        throw error
+      })
     if (label !== undefined && !isPiped) {
       if (file.startsWith(folder + sep))
         throw usageError(`A backup in ${folder} would be lost with it. Name a file elsewhere.`)

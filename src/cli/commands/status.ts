@@ -1,4 +1,6 @@
 /** `dynamesh status`: how one peer is doing. */
+import { diskSpace } from '../../adapters/filesystem/disk-space.ts'
+import { diskReserveBytesDefault } from '../../core/limits.ts'
 import { counted } from '../../core/text/counted.ts'
 import { readLabel } from '../../platforms/nodejs/app/layout.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
@@ -48,7 +50,7 @@ export const statusCommand: Command = {
     await withAccess(invocation, terminal, async access => {
       if (invocation.switch('watch')) return watch(access, isJson, terminal)
       const members = await access.members()
-      const status = withWarnings(await access.status(), members)
+      const status = await withDisk(withWarnings(await access.status(), members), invocation)
       if (isJson) return terminal.print(printableJson(status, 2))
       const isAlone = members.every(({ self, partitionsOwned: owned }) =>
         self ? owned > 0 : owned === 0
@@ -87,6 +89,16 @@ function withWarnings(status: ServerStatus, members: readonly MemberInfo[]): Ser
   if (servers.length !== 2) return status
   const warning =
     'there are two servers, so while either is away, the other may refuse the writes of a back end: add a third'
+  return { ...status, warnings: [...status.warnings, warning] }
+}
+
+/** The state stays "up" on a full disk, since reads and deletes go on. */
+async function withDisk(status: ServerStatus, invocation: Invocation): Promise<ServerStatus> {
+  const { persistent, location } = status.storage
+  if (!persistent || invocation.has('join')) return status
+  const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
+  if (freeBytes >= diskReserveBytesDefault) return status
+  const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`
   return { ...status, warnings: [...status.warnings, warning] }
 }
 

@@ -44,7 +44,7 @@ const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = 
     /Read the key first, or pass \{ force: true \} to delete what this peer can see now\./g,
     'Try again when the owners of the key can be reached.'
   ],
-  [/ or raise storageBytesMax\b/g, ', or start more peers'],
+  [/\. If storageBytesMax is set, raise it\b/g, ', or start more peers'],
   [/, or raise keysMax\b/g, ''],
   [/Create a new one to go on\./g, '"dynamesh start" starts it again.'],
   [/Use another folder or database name\./g, 'Use another folder with --data.'],

@@ -154,7 +154,7 @@ export const PUT_ERRORS: {
   full: [
     'ERR_QUOTA',
     'No reachable peer has room for this write. ' +
-      'Delete something or raise storageBytesMax, then try again.'
+      'Free space on its disk, or delete something. If storageBytesMax is set, raise it.'
   ],
   failed: [
     'ERR_IO',

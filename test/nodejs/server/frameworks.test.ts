@@ -39,7 +39,7 @@ async function printedApp(file: string) {
     .replace(/dynamesh\/(\w+)/g, `${entries}$1.ts`)
     .replace("'data'", `${JSON.stringify(join(folder, 'data'))}, peer: ${quietPeer}`)
     .replace('listen(3000', "listen(0, '127.0.0.1'")
-    .replace('port: 3000', "port: 0, host: '127.0.0.1', hostname: '127.0.0.1'")
+    .replace('port: 3000', "port: 0, hostname: '127.0.0.1'")
   const files = {
     'main.mjs': `${code}export default { mesh, server: typeof server === 'object' ? server : app.server }`,
     'mesh.js': 'export const mesh = globalThis.printedMesh',
@@ -61,6 +61,11 @@ async function printedApp(file: string) {
   if (!server.listening) await once(server, 'listening')
   return { mesh, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
 }
+
+test('the lines for Fastify name a host, so that it makes one server', () => {
+  const { text } = readmeBlocks().find(({ file }) => file === 'server-fastify.js') ?? {}
+  expect(text).toContain("host: '127.0.0.1'")
+})
 
 test.each(['http', 'express', 'express-login', 'hono', 'fastify'])(
   'a device edits and uploads through the lines for %s',

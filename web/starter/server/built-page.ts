@@ -44,6 +44,7 @@ export async function builtPage(mesh: Mesh) {
   }
   return Router()
     .get('/', nodejsListener(answer))
+    .use('/.well-known', express.static('dist/.well-known'))
     .use(compressed('br'), compressed('gzip'), express.static('dist'))
 }
 

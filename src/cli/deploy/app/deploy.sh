@@ -5,8 +5,9 @@ web=${TO:-$web}
 
 npm run build
 ssh root@$web 'rm -rf /opt/my-app.next && mkdir /opt/my-app.next'
-tar -cz --exclude=./node_modules --exclude=./data --exclude=./.git --exclude=./backups \
-  --exclude='.env*' --exclude='*.key' . |
+# The tar of macOS would exclude these four names at any depth.
+find . -mindepth 1 -maxdepth 1 ! -name node_modules ! -name data ! -name .git ! -name backups |
+  tar -cz --exclude='.env*' --exclude='*.key' -T - |
   ssh root@$web tar -xz --no-same-owner -C /opt/my-app.next
 # The running version is not touched until the next one is whole.
 ssh root@$web sh -e <<END

@@ -1,4 +1,5 @@
 /** Puts the files of a restore into the folder of an app. */
+import { existsSync } from 'node:fs'
 import { chown, cp, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
@@ -21,8 +22,7 @@ export async function fillFolder(
   folder: string,
   write: (draft: string) => Promise<void>
 ): Promise<void> {
-  await makeFolder(dirname(folder))
-  await makePrivateFolder(folder)
+  await makeOwnedFolder(folder, makePrivateFolder)
   const draft = await mkdtemp(join(folder, draftPrefix))
   try {
     await write(draft)
@@ -48,6 +48,19 @@ export async function fillFolder(
   } finally {
     await rm(draft, { recursive: true, force: true })
   }
+}
+
+/** A folder that root makes on the app's volume goes to the owner of that volume. */
+async function makeOwnedFolder(
+  folder: string,
+  make: (folder: string) => Promise<void>
+): Promise<void> {
+  const parent = dirname(folder)
+  if (parent === folder || existsSync(folder)) return make(folder)
+  await makeOwnedFolder(parent, makeFolder)
+  await make(folder)
+  const { uid, gid } = await stat(parent)
+  if (process.getuid?.() === 0) await chown(folder, uid, gid).catch(() => undefined)
 }
 
 /** After a restore by root, the user who owns the folder must be able to start the app. */

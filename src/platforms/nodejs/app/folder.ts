@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { link, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import {
   makeFolder,
@@ -49,6 +49,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const { label, hasData, isRestored } = found
   const joins = settings.join.length > 0
   if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
+  if (!hasData && !joins && folder.split(sep).includes('.next')) throw buildFolderError(folder)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
   const held = await keyOf(settings, found)
@@ -164,6 +165,13 @@ const serverFolderError = (folder: string): StoreError =>
     'ERR_CONFIG',
     `${folder} is the folder of a single peer. Move it to "${appNames.store}" in a new folder, and ` +
       'give that as the option data, with its key in DYNAMESH_KEY. Nothing was changed.'
+  )
+
+const buildFolderError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} lies in .next, which each "next build" empties. A standalone server changes into ` +
+      'that folder, so give the option data an absolute path outside it.'
   )
 
 const otherAppError = ({ folder, cluster }: FolderSettings, label: AppLabel): StoreError =>

@@ -1,5 +1,5 @@
 /** What lies in the folder of an app. The app may keep files of its own there, such as its accounts. */
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { lstat, readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { StoreError } from '../../../core/errors.ts'
@@ -78,7 +78,8 @@ const leftOut =
 export async function* savedFilesIn(
   root: string,
   parent: string,
-  skipped?: string
+  skipped?: string,
+  onLeftOut?: (path: string, why: string) => void
 ): AsyncGenerator<string> {
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
   // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
@@ -90,7 +91,13 @@ export async function* savedFilesIn(
       path === skipped || leftOut.test(path)
         ? undefined
         : await unlessMissing(stat(join(root, path)))
-    if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`)
+    if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`, skipped, onLeftOut)
     else if (found?.isFile() === true) yield path
+    else if (path.endsWith('.partial')) onLeftOut?.(path, 'its name says that it is unfinished')
+    else if (found === undefined && !leftOut.test(path) && (await isLink(join(root, path))))
+      onLeftOut?.(path, 'it is a link that leads nowhere')
   }
 }
+
+const isLink = async (path: string): Promise<boolean> =>
+  (await unlessMissing(lstat(path)))?.isSymbolicLink() === true

@@ -2,7 +2,8 @@
  * Where the control socket of a data folder is. It lies in the folder itself, readable by its owner
  * alone, so whoever may read the data may use the peer, and nobody else. Two exceptions: Windows
  * has named pipes, and an operating system takes only about 100 bytes of a socket's path, so the
- * socket of a deeply nested folder is in the temporary folder and its path is written down.
+ * socket of a deeply nested folder is in the temporary folder and its path is written down. So is
+ * that of a folder whose file system takes no socket, such as a Windows drive in WSL.
  */
 import { createHash } from 'node:crypto'
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -26,12 +27,12 @@ export interface ControlEndpoint {
  * Prepares the endpoint of `folder`, which the caller must have locked: what a dead process left
  * there is removed.
  */
-export async function claimEndpoint(folder: string): Promise<ControlEndpoint> {
+export async function claimEndpoint(folder: string, takesSockets = true): Promise<ControlEndpoint> {
   if (process.platform === 'win32') return { path: pipeName(folder), release: async () => {} }
   const pointer = join(folder, POINTER)
   await removeStale(folder)
   const direct = join(folder, SOCKET)
-  if (Buffer.byteLength(direct) <= socketPathBytesMax)
+  if (takesSockets && Buffer.byteLength(direct) <= socketPathBytesMax)
     return { path: direct, release: () => rm(direct, { force: true }) }
   const temporary = await mkdtemp(join(tmpdir(), 'dynamesh-'))
   await chmod(temporary, 0o700)

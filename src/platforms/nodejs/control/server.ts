@@ -165,13 +165,18 @@ async function holdStill({ head, response }: Call): Promise<void> {
 
 /** Opens the control endpoint of `peer`, whose data is in `folder`. */
 export async function controlServer(peer: ControlledPeer, folder: string): Promise<ControlServer> {
-  const endpoint = await claimEndpoint(folder)
+  let endpoint = await claimEndpoint(folder)
   const calls = new Map<string, AbortController>()
   const server = createServer((request, response) => void answer(peer, calls, request, response))
   // A restore sends its request for as long as it takes.
   server.requestTimeout = 0
   server.maxConnections = connectionsMax
-  await listenPrivately(server, endpoint.path)
+  await listenPrivately(server, endpoint.path).catch(async () => {
+    // File systems without sockets fail with many codes, and some only when the mode is set.
+    if (server.listening) await once(server.close(), 'close')
+    endpoint = await claimEndpoint(folder, false)
+    await listenPrivately(server, endpoint.path)
+  })
   // A failed accept, as when file descriptors run out, must not crash the peer.
   server.on('error', () => {})
   return {

@@ -1,0 +1,23 @@
+/**
+ * Next.js with `output: 'standalone'` copies only the files that it has traced, and does not follow
+ * the import of the native engine. In a package it traces a folder only by a path from `__dirname`
+ * that is written out. These paths lead from `dist/` to the engine, and to all that it requires.
+ */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** It has no effect when it runs. A call keeps it in the bundle. */
+export function nameEngineFiles(): void {
+  try {
+    existsSync(join(__dirname, '../../../package.json'))
+    existsSync(join(__dirname, '../../carried/classic-level'))
+    existsSync(join(__dirname, '../../../../abstract-level'))
+    existsSync(join(__dirname, '../../../../level-supports'))
+    existsSync(join(__dirname, '../../../../level-transcoder'))
+    existsSync(join(__dirname, '../../../../maybe-combine-errors'))
+    existsSync(join(__dirname, '../../../../module-error'))
+    existsSync(join(__dirname, '../../../../node-gyp-build'))
+  } catch {
+    // Only a bundle has `__dirname`.
+  }
+}
