@@ -62,7 +62,8 @@ export const inChange =
         if (!scene.isEnding && fault(world, device, later)) scene.count(`in a change: ${name}`)
       })
     }
-    if (scene.oneIn(2)) changeByBackEnd(world)
+    // Under rules, Joann must not become an admin.
+    if (scene.oneIn(2) && !scene.hasRules) changeByBackEnd(world)
     return true
   }
 
