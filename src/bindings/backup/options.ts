@@ -55,7 +55,7 @@ export interface BackupSurroundings {
   readonly key?: string | undefined
 }
 
-type Variable = (name: string) => string | undefined
+export type Variable = (name: string) => string | undefined
 
 const names = ['to', 'secret', 'retentionDays', 'delayMs', 'takeoverMs', 'region', 'credentials']
 const dayMs = 86_400_000
@@ -114,6 +114,26 @@ function inFolder(path: string, reader: OptionReader, data: string): Place {
 }
 
 function inS3(given: string, reader: OptionReader, variable: Variable): Place {
+  const { to, location, region, keys } = s3PlaceOf(
+    given,
+    reader,
+    variable,
+    'DYNAMESH_BACKUP must be s3://BUCKET/FOLDER, the URL of a bucket without a password or a ' +
+      'query, or the path of a folder'
+  )
+  return {
+    bucket: s3Objects(new S3Bucket(to, region, keys), location),
+    asOptions: async () => ({ to, region, credentials: await keys.current() })
+  }
+}
+
+/** What the options leave out comes from the variables of AWS. `form` is the problem of a bad URL. */
+export function s3PlaceOf(
+  given: string,
+  reader: OptionReader,
+  variable: Variable,
+  form: string
+): { to: string; location: string; region: string; keys: S3Keys } {
   const location = given.replace(/\/+$/, '')
   const region = reader.text('region', variable('AWS_REGION') ?? 'us-east-1', 64)
   const endpoint = variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL')
@@ -121,11 +141,7 @@ function inS3(given: string, reader: OptionReader, variable: Variable): Place {
   const to = location.replace(/^s3:\/\/(?=[^/@]+(\/|$))/, () => `${service}/`)
   // The URL is not quoted, since it may have a password.
   if (!/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/.test(to) || !URL.canParse(to))
-    reader.problem(
-      'ERR_OPTIONS',
-      'DYNAMESH_BACKUP must be s3://BUCKET/FOLDER, the URL of a bucket without a password or a ' +
-        'query, or the path of a folder'
-    )
+    reader.problem('ERR_OPTIONS', form)
   const credentials = reader.get('credentials') ?? {
     accessKeyId: variable('AWS_ACCESS_KEY_ID'),
     secretAccessKey: variable('AWS_SECRET_ACCESS_KEY'),
@@ -140,8 +156,5 @@ function inS3(given: string, reader: OptionReader, variable: Variable): Place {
   const keys = new S3Keys(
     typeof credentials === 'function' ? (credentials as () => unknown) : () => credentials
   )
-  return {
-    bucket: s3Objects(new S3Bucket(to, region, keys), location),
-    asOptions: async () => ({ to, region, credentials: await keys.current() })
-  }
+  return { to, location, region, keys }
 }

@@ -21,12 +21,20 @@ export interface RouteParts {
   readonly takesAllDevices: boolean
   readonly backup: AppBackup | undefined
   readonly rules: () => Rules
+  readonly isReady: () => boolean
   readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
 }
 
 const uncached = { 'cache-control': 'no-store' }
 /** So long the list of peers tells devices that a WebSocket has come without its upgrade. */
 const missedUpgradeMs = 60_000
+
+const notReady =
+  'This machine reaches no other, or is still catching up. Check DYNAMESH_MACHINES and the ' +
+  'firewall. If the others are lost for good, take them out with "dynamesh evict".'
+
+const healthAnswer = (state: string): Response =>
+  new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
 
 const isBelow = (path: string, mount: string): boolean =>
   `${path}/`.startsWith(mount.replace(/\/*$/, '/'))
@@ -51,8 +59,9 @@ export class Routes {
         { error: { code, message } },
         { status, headers: { ...uncached, ...sharingHeaders(request, origins) } }
       )
-    if (pathname === healthPath)
-      return new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
+    if (pathname === healthPath) return healthAnswer(state)
+    if (pathname === `${healthPath}/ready`)
+      return healthAnswer(state !== 'ok' || this.#parts.isReady() ? state : notReady)
     if (pathname === `${healthPath}/backup`) {
       const [status, health] = backupHealth(this.#parts.backup?.status())
       return Response.json(health, { status, headers: uncached })

@@ -11,6 +11,7 @@ import type { UploadsBackup } from '../backup/saved-uploads.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
 import type { AppRules } from '../teams/rules.ts'
 import { NodeServers } from './node-servers.ts'
+import { fromOtherMachines } from './other-machines.ts'
 import { Routes } from './routes.ts'
 import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
 import type { Settings } from './settings.ts'
@@ -27,12 +28,16 @@ export interface Store {
   readonly uploads: string
   readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined
   isHealthy(): boolean
+  /** False while it lacks its data, or reaches none of the other servers. */
+  isReady(): boolean
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>
 }
 
 /** The next process of a deploy waits 30 seconds for the folder. */
 const actionsEndMs = 20_000
+/** A machine that stops goes on serving until the balancer has seen its health check fail. */
+const drainMs = 3000
 
 export class RunningServer {
   readonly app: AppServer<unknown, AppRules | undefined>
@@ -59,6 +64,7 @@ export class RunningServer {
       takesAllDevices,
       backup,
       rules,
+      isReady: () => store.isReady(),
       state: () => this.#state()
     })
     this.#servers = new NodeServers({
@@ -92,10 +98,11 @@ export class RunningServer {
         return response
       },
       attach: server => this.#servers.attach(checkedServer(server)),
+      fromOtherMachines: request => fromOtherMachines(settings.machines, request),
       login: (request, extra) => rules().sessions.login(request, extra),
       renew: user => rules().sessions.renew(user),
       secretFor: purpose => secretOf(store.key, purpose),
-      stop: () => (this.#stopping ??= this.#stop())
+      stop: () => (this.#stopping ??= this.#stop(settings))
     }
     this.#stopWithPeer(settings)
   }
@@ -125,8 +132,10 @@ export class RunningServer {
   }
 
   /** Devices stay connected while the actions end, so that they get the answers. */
-  async #stop(): Promise<void> {
+  async #stop({ machines }: Settings): Promise<void> {
     const ended = new AbortController()
+    if (machines.length > 0 && this.#store.isReady())
+      await pause(realSurroundings, drainMs, ended.signal)
     const { actions, background } = this.#rules
     const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
     void ending.then(() => ended.abort())

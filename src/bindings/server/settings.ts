@@ -9,7 +9,10 @@ import { printable } from '../../support/escape.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { backgroundOptions } from '../jobs/declarations.ts'
 import { backupSettingsOf } from '../backup/options.ts'
+import type { FileStorage } from '../files/server/file-storage.ts'
+import { meshPath } from '../session/mesh-paths.ts'
 import { declaredRules } from '../teams/rules.ts'
+import { filesBucketOf } from './files-bucket.ts'
 import type { AnyServerOptions } from './rules.ts'
 
 type Logger = NonNullable<PeerOptions['logger']>
@@ -21,6 +24,9 @@ export interface Settings {
   readonly key: string | undefined
   readonly earlierAuthorities: readonly string[]
   readonly join: readonly string[]
+  /** Each ends in `/mesh`. */
+  readonly machines: readonly string[]
+  readonly filesBucket: FileStorage | undefined
   readonly proxies: readonly string[]
   readonly startAnew: boolean
   readonly folderWaitMs: number
@@ -44,6 +50,7 @@ const others = [
   'origins',
   'key',
   'join',
+  'machines',
   'proxies',
   'backup',
   'startAnew',
@@ -73,6 +80,7 @@ export function settingsOf(options: AnyServerOptions): Settings {
     cluster,
     key: reader.get('key') === undefined ? variable('KEY') : reader.text('key', '', 4096),
     join: reader.texts('join', listIn(variable('JOIN')), addressesMax),
+    machines: machinesOf(reader),
     proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
     startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
@@ -80,23 +88,47 @@ export function settingsOf(options: AnyServerOptions): Settings {
   declaredRules(reader)
   reader.finish()
   const { peer = {} } = options
+  const backup = backupSettingsOf(options.backup, {
+    variables: process.env,
+    data: resolve(data),
+    key: settings.key
+  })
   return {
     ...settings,
     peer,
     folder: resolve(data),
-    backup: backupSettingsOf(options.backup, {
-      variables: process.env,
-      data: resolve(data),
-      key: settings.key
-    }),
+    backup,
+    filesBucket: options.files?.storage
+      ? undefined
+      : filesBucketOf(anyVariable, backup?.bucket.location),
     earlierAuthorities: [peer.authority ?? []].flat(),
     logger: peer.logger ?? consoleLogger()
   }
 }
 
+function machinesOf(reader: OptionReader): readonly string[] {
+  const urls = reader.texts('machines', listIn(variable('MACHINES')), addressesMax)
+  const origins = urls.map(url => /^(https?:\/\/[^/@?#]+)(\/mesh)?\/?$/.exec(url)?.[1] ?? '')
+  if (!origins.every(origin => URL.canParse(origin)))
+    reader.problem(
+      'ERR_OPTIONS',
+      'machines, or DYNAMESH_MACHINES, must have URLs such as http://10.0.0.1:3000'
+    )
+  const { storage = variable('FILES') } = Object(reader.get('files')) as { storage?: unknown }
+  if (urls.length > 0 && storage === undefined)
+    reader.problem(
+      'ERR_OPTIONS',
+      'on several machines, an upload in the folder of one would be missing on the others: name a ' +
+        'bucket in DYNAMESH_FILES, or give files.storage'
+    )
+  return origins.map(origin => origin + meshPath)
+}
+
+const variable = (name: string): string | undefined => anyVariable(`DYNAMESH_${name}`)
+
 /** A template for a container leaves a variable empty where it is not used. */
-function variable(name: string): string | undefined {
-  const value = process.env[`DYNAMESH_${name}`]?.trim()
+function anyVariable(name: string): string | undefined {
+  const value = process.env[name]?.trim()
   return value === '' ? undefined : value
 }
 

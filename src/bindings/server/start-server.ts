@@ -3,6 +3,7 @@
  * after each edit, and each copy calls `startServer`. The newest copy has the newest rules.
  */
 import { StoreError } from '../../core/errors.ts'
+import { moveUploads } from './files-bucket.ts'
 import type { AnyServerOptions, RulesHost } from './rules.ts'
 import { RunningServer, type Store } from './running-server.ts'
 import { settingsOf, type Settings } from './settings.ts'
@@ -18,10 +19,11 @@ const serversKey = Symbol.for('dynamesh.servers')
 
 export async function startServerOn(
   host: Host,
-  options: AnyServerOptions
+  given: AnyServerOptions
 ): Promise<RunningServer['app']> {
-  const settings = settingsOf(options)
-  const { folder } = settings
+  const settings = settingsOf(given)
+  const { folder, filesBucket: storage } = settings
+  const options = storage ? { ...given, files: { ...given.files, storage } } : given
   const servers = ((globalThis as { [serversKey]?: Servers })[serversKey] ??= new Map() as Servers)
   const before = servers.get(folder) ?? Promise.resolve(undefined)
   const starting = before.then(running => startOrUpdate(host, running, settings, options))
@@ -51,6 +53,11 @@ async function startOrUpdate(
   await running?.stopping?.catch(() => undefined)
   const store = await host.openStore(settings)
   try {
+    const { filesBucket, logger } = settings
+    if (filesBucket)
+      await moveUploads(store.uploads, filesBucket, store.backup?.uploads, text =>
+        logger.warn(text)
+      )
     return new RunningServer(host, store, settings, options)
   } catch (error) {
     await store.close()

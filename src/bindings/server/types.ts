@@ -55,7 +55,7 @@ export interface ServerOptions<
   readonly onErase?: ServeUsersOptions['onErase']
   /**
    * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
-   * @default the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
+   * @default the bucket in the variable `DYNAMESH_FILES`, or else the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
    */
   readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
   /**
@@ -83,6 +83,13 @@ export interface ServerOptions<
    */
   readonly backup?: string | BackupOptions | false | undefined
   /**
+   * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each stores the
+   * data, and one with an empty folder starts once it has got them from the others. All need the same
+   * `key`, and their files in a bucket.
+   * @default the variable `DYNAMESH_MACHINES`, with commas between them
+   */
+  readonly machines?: readonly string[] | undefined
+  /**
    * The URLs of servers that have the app's data. If `data` has no store, this app server then
    * stores nothing itself.
    * @default the variable `DYNAMESH_JOIN`, with commas between them
@@ -100,7 +107,11 @@ export interface ServerOptions<
    * @default true if the variable `DYNAMESH_START_ANEW` is 1
    */
   readonly startAnew?: boolean | undefined
-  /** How long the start waits for a folder that another process still uses. @default 30,000 */
+  /**
+   * How long the start waits for a folder that another process still uses, and with an empty folder
+   * for one of `machines` to answer.
+   * @default 30,000
+   */
   readonly folderWaitMs?: number | undefined
   /**
    * Further options of `createPeer`. Its `authority` names keys that are being replaced.
@@ -159,6 +170,13 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * @example const response = await mesh.handle(new Request('http://localhost/mesh/health'))
    */
   handle(this: void, request: Request, extra: Extra): Promise<Response>
+  /**
+   * Gets a public file from whichever of `machines` has it, and answers 404 if none does. Mount it
+   * behind your static files, so that a page finds its scripts while a deploy runs two versions.
+   *
+   * @example const script = await mesh.fromOtherMachines(new Request('http://localhost/assets/main-4f2a.js'))
+   */
+  fromOtherMachines(this: void, request: Request): Promise<Response>
   /**
    * Says who is logged in, for `renderedEntries`. Unlike your own `login`, it refuses a user who has
    * signed out offline.

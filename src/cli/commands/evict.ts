@@ -1,4 +1,5 @@
 /** `dynamesh evict`: declares a durable peer gone for good. */
+import { isGone } from '../../core/members/member-status.ts'
 import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
@@ -8,6 +9,7 @@ import { shellQuoted } from '../invocation/invocation-text.ts'
 import { withAccess } from '../access/open-access.ts'
 import { movedText } from '../report/plan-text.ts'
 import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { usageError } from '../invocation/arguments.ts'
 import { pairs } from '../terminal/table.ts'
 
 export const evictCommand: Command = {
@@ -18,8 +20,12 @@ export const evictCommand: Command = {
     'A peer that was started anew on an empty folder is a new member; the old one is evicted like this.',
     'Should the evicted peer come back after all, it is a member again. `dynamesh plan evict PEER` tells what would move.'
   ],
-  arguments: [{ name: 'PEER', required: true }],
+  arguments: [{ name: 'PEER', required: false }],
   flags: {
+    dead: {
+      kind: 'switch',
+      help: 'In place of PEER: the server that does not answer, if there is exactly one.'
+    },
     force: {
       kind: 'switch',
       help: 'Evict the peer even if it is reachable. A live peer rejoins at once.'
@@ -35,9 +41,16 @@ export const evictCommand: Command = {
     ]
   ],
   run: async (invocation, terminal) => {
-    const name = invocation.argument('PEER') ?? ''
-    const [result, plan] = await withAccess(invocation, terminal, access =>
-      evict(access, name, invocation.switch('force'), terminal.interrupted)
+    const name = invocation.argument('PEER')
+    if ((name === undefined) !== invocation.switch('dead'))
+      throw usageError('evict needs PEER or --dead, and not both.')
+    const [result, plan] = await withAccess(invocation, terminal, async access =>
+      evict(
+        access,
+        name ?? (await deadServer(access)),
+        invocation.switch('force'),
+        terminal.interrupted
+      )
     )
     if (!invocation.switch('json'))
       for (const warning of plan?.warnings ?? []) terminal.note(`warning: ${warning}`)
@@ -48,6 +61,22 @@ export const evictCommand: Command = {
     )
     return exitCode.ok
   }
+}
+
+/** If several are silent, it may be the asked peer that is cut off. */
+async function deadServer(access: Access): Promise<string> {
+  const silent = (await access.members())
+    .filter(({ durable, status }) => durable && !isGone(status))
+    .filter(({ reachability }) => reachability === 'suspect' || reachability === 'unknown')
+    .map(({ peerId }) => peerId)
+  const [dead, another] = silent
+  if (dead === undefined)
+    throw usageError('All servers answer. One that has just died is noticed within a minute.')
+  if (another !== undefined)
+    throw usageError(
+      `Several servers do not answer. Evict each lost one by its id: ${silent.join(', ')}.`
+    )
+  return dead
 }
 
 /** Plans first, while the ring still has the member. */

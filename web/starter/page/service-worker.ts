@@ -1,13 +1,22 @@
 /** Sets up Workbox, which keeps the page's files, so that it opens offline. */
-import { addPlugins, precacheAndRoute, type PrecacheEntry } from 'workbox-precaching'
+import {
+  addPlugins,
+  getCacheKeyForURL,
+  precacheAndRoute,
+  type PrecacheEntry
+} from 'workbox-precaching'
 import { createPartialResponse } from 'workbox-range-requests'
 
 declare const self: { __WB_MANIFEST: PrecacheEntry[]; skipWaiting(): Promise<void> }
 
 addPlugins([
   {
-    // A redirect leads to a login, which must not be kept in place of the page.
-    requestWillFetch: async ({ request }) => new Request(request, { redirect: 'error' }),
+    async requestWillFetch({ request, event }) {
+      // This URL names the file's revision, since two versions answer during a deploy.
+      const exact = event.type === 'install' && getCacheKeyForURL(request.url)
+      // A redirect leads to a login, which must not be kept in place of the page.
+      return new Request(exact || request, { redirect: 'error', cache: request.cache })
+    },
     // A sound or a video seeks by asking for a range.
     cachedResponseWillBeUsed: async ({ request, cachedResponse: kept }) =>
       kept && request.headers.has('range') ? createPartialResponse(request, kept) : kept

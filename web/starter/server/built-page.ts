@@ -1,4 +1,5 @@
 /** Serves the built page with its first rows, so that a first visit shows them before any script. */
+import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { nodejsListener, type HttpLogin } from 'dynamesh/http'
@@ -11,10 +12,14 @@ import type { Mesh } from './rules.ts'
 
 /** The page has one user's data, so no cache may keep it. */
 const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'private, no-store' }
+/** Workbox's name for the hash of a file. The service worker lists those of this version. */
+const revision = '__WB_REVISION__'
 
 export async function builtPage(mesh: Mesh) {
   if (!existsSync('dist')) throw new Error('The page is not built. Run "npm run build" first.')
-  const empty = readFileSync('dist/index.html', 'utf8')
+  const style = `/style.css?${revision}=${hash('md5', readFileSync('dist/style.css'))}`
+  const empty = readFileSync('dist/index.html', 'utf8').replace('/style.css', style)
+  const worker = readFileSync('dist/service-worker.js', 'utf8')
   const { render } = (await import(pathToFileURL('dist-server/render.js').href)) as typeof Built
   const collections = collectionsOf(mesh.peer, model)
 
@@ -42,10 +47,18 @@ export async function builtPage(mesh: Mesh) {
     // The empty page reads its rows by itself, or leads to the login.
     return new Response(html ?? empty, { headers })
   }
+  // During a deploy, the balancer also brings requests for the files of another version.
+  const ofOtherVersion = nodejsListener(mesh.fromOtherMachines)
   return Router()
     .get('/', nodejsListener(answer))
     .use('/.well-known', express.static('dist/.well-known'))
+    .use((request, response, next) => {
+      const wanted = request.query[revision]
+      if (typeof wanted !== 'string' || worker.includes(wanted)) next()
+      else ofOtherVersion(request, response)
+    })
     .use(compressed('br'), compressed('gzip'), express.static('dist'))
+    .get('/assets/*file', ofOtherVersion)
 }
 
 /** Sends the copy of a file that the build has compressed, if the browser takes it. */

@@ -3,7 +3,8 @@ set -e -o pipefail
 . ./machines.sh
 web=${TO:-$web}
 
-npm run build
+[ -n "$IS_BUILT" ] || npm run build
+[ -z "$machines" ] || [ -n "$TO" ] || exec bash one-by-one.sh "$@"
 ssh root@$web 'rm -rf /opt/my-app.next && mkdir /opt/my-app.next'
 # The tar of macOS would exclude these four names at any depth.
 find . -mindepth 1 -maxdepth 1 ! -name node_modules ! -name data ! -name .git ! -name backups |
@@ -17,6 +18,8 @@ npm ci --prefix /opt/my-app.next --omit=dev
 rm -rf /opt/my-app.last
 [ ! -d /opt/my-app ] || mv /opt/my-app /opt/my-app.last
 mv /opt/my-app.next /opt/my-app
+# A page of the last version may still ask for its scripts.
+find /opt/my-app.last/dist/assets -type f -exec ln -st /opt/my-app/dist/assets {} + 2> /dev/null || true
 END
 
 # The servers get the model before the pages do, one at a time.

@@ -1,12 +1,20 @@
 web=10.0.0.1
 domain=tasks.example
-# These two are for later, when the app gets more servers.
+# These three are for later, when the app grows.
+machines=''
 servers=''
 network=10.0.0.0/24
 
 # "app status" runs "dynamesh status" beside the app, and "on 10.0.0.2 status" on that server.
-app() { run_as my-app $web "$@"; }
+app() { run_as my-app ${TO:-$(running)} "$@"; }
 on() { run_as dynamesh "$@"; }
+running() {
+  for one in $machines; do answers $one health && echo $one && return; done
+  set -- $machines $web; echo $1
+}
+answers() {
+  ssh root@$1 curl -fsm 5 "${@:3}" http://127.0.0.1:3000/mesh/$2 < /dev/null &> /dev/null
+}
 # The command gets the variables of the backup, which it needs while the app is stopped.
 run_as() {
   ssh root@$2 "cd /; [ ! -f /etc/$1.env ] ||" \

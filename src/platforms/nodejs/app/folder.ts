@@ -25,6 +25,8 @@ export interface FolderSettings {
   /** The authorities of keys that are being replaced. */
   readonly earlierAuthorities: readonly string[]
   readonly join: readonly string[]
+  /** The URLs by which the equal machines of this app are joined. Its own may be among them. */
+  readonly machines: readonly string[]
   readonly startAnew: boolean
 }
 
@@ -33,6 +35,8 @@ export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices
   readonly isKeyNew: boolean
   /** False for an app server that joins other servers, and has never had a store. */
   readonly stores: boolean
+  /** True for one of several machines that has yet to get its data from the others. */
+  readonly isNewMachine: boolean
   /** The file that a restore has left for this start. */
   readonly restored: string | undefined
   /** To be called once the store is open. */
@@ -47,9 +51,10 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   await makePrivateFolder(folder)
   const found = await contentsOf(folder)
   const { label, hasData, isRestored } = found
-  const joins = settings.join.length > 0
+  const joins = joinsOthers(settings)
   if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
   if (!hasData && !joins && folder.split(sep).includes('.next')) throw buildFolderError(folder)
+  const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
   const held = await keyOf(settings, found)
@@ -71,7 +76,8 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
     ...held,
     takesAllDevices,
     keyMadeAtMs,
-    stores: hasData || !joins,
+    stores: hasData || !joins || isNewMachine,
+    isNewMachine,
     restored: isRestored ? join(folder, appNames.restored) : undefined,
     // A full disk must not keep an app from starting, so nothing is written without need.
     writeLabel: async () =>
@@ -83,10 +89,20 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
 
 /** True if only a backup can give this folder its data. */
 export async function needsRestore(settings: FolderSettings): Promise<boolean> {
-  return settings.join.length === 0 && !(await contentsOf(settings.folder)).hasData
+  return !joinsOthers(settings) && !(await contentsOf(settings.folder)).hasData
+}
+
+const joinsOthers = (settings: FolderSettings): boolean =>
+  settings.join.length + settings.machines.length > 0
+
+function needsOthersData({ folder, machines }: FolderSettings, found: Contents): boolean {
+  if (machines.length === 0 && found.isJoining) throw halfFilledError(folder)
+  if (machines.length > 0 && found.isRestored) throw restoredMachineError(folder)
+  return machines.length > 0 && (found.isJoining || !found.hasData)
 }
 
 interface Contents {
+  readonly isJoining: boolean
   readonly label: AppLabel | undefined
   readonly hasKey: boolean
   /** Somebody has put the key here, since a first start makes the store's folder before it. */
@@ -108,7 +124,16 @@ async function contentsOf(folder: string): Promise<Contents> {
   const stored = (await unlessMissing(readdir(join(folder, appNames.store)))) ?? []
   const hasData = isRestored || stored.some(isContent)
   const hasRun = label !== undefined || hasData
-  return { label, isRestored, hasData, hasRun, hasOnlyKey, hasKey: await has(appNames.key) }
+  const isJoining = await has(appNames.joining)
+  return {
+    label,
+    isJoining,
+    isRestored,
+    hasData,
+    hasRun,
+    hasOnlyKey,
+    hasKey: await has(appNames.key)
+  }
 }
 
 async function keyOf(
@@ -116,7 +141,7 @@ async function keyOf(
   { label, hasKey, hasRun }: Contents
 ): Promise<Pick<AppFolder, 'key' | 'authority' | 'isKeyNew'>> {
   const { folder, startAnew } = settings
-  const [file, joins] = [join(folder, appNames.key), settings.join.length > 0]
+  const [file, joins] = [join(folder, appNames.key), joinsOthers(settings)]
   const isKeyNew = settings.key === undefined && !hasKey
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
   if (isKeyNew) {
@@ -186,7 +211,21 @@ const noStoreError = (folder: string): StoreError =>
     'ERR_CONFIG',
     `${folder} has no store, but this app has a key already, so its volume may be lost or not ` +
       `mounted. Mount it, or run "dynamesh restore BACKUP --data ${folder}". If other servers have ` +
-      `the data, name them in DYNAMESH_JOIN. If the app is new, ${anewAdvice}.`
+      `the data, name them in DYNAMESH_MACHINES or DYNAMESH_JOIN. If the app is new, ${anewAdvice}.`
+  )
+
+const halfFilledError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} has not got all data from the other machines yet. Name them in DYNAMESH_MACHINES. ` +
+      'If they are lost, move the folder away, and restore the backup.'
+  )
+
+const restoredMachineError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} has a restored backup. If another machine still has the data, start on an empty ` +
+      'folder instead. If all are lost, start this machine once without DYNAMESH_MACHINES.'
   )
 
 const noKeyError = (file: string, joins: boolean): StoreError =>

@@ -13,7 +13,9 @@ export const appNames = {
   /** The store's part of a backup that was unpacked here. The next start takes it in. */
   restored: 'server.backup',
   /** Lies beside that file if it is of a continuous backup, and says where its streams ended. */
-  origin: 'server.origin'
+  origin: 'server.origin',
+  /** An empty file, which is there until a new machine has got all its data from the others. */
+  joining: 'server.joining'
 } as const
 
 /** False for what an empty folder may have, such as that of a new disk. */

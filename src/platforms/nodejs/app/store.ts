@@ -26,6 +26,7 @@ import { restoreFolder, takeInUnpacked } from '../stream/restoring.ts'
 import { startBackup, type ServerBackup } from '../stream/server-backup.ts'
 import { needsRestore, openAppFolder, type AppFolder, type FolderSettings } from './folder.ts'
 import { appNames } from './layout.ts'
+import { checkReturningMachine, startNewMachine } from './machines.ts'
 import { passWebSocket } from './web-sockets.ts'
 
 export interface StoreSettings extends FolderSettings {
@@ -44,6 +45,7 @@ export interface AppStore extends Pick<
   readonly uploads: string
   readonly backup: ServerBackup | undefined
   isHealthy(): boolean
+  isReady(): boolean
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>
 }
@@ -84,7 +86,9 @@ async function open(settings: StoreSettings): Promise<AppStore> {
             ? `Its backup begins in ${streaming.backup.bucket.location}, which had none.`
             : 'Keep this folder, and back it up.')
       )
-    return [found, new PublicPeer(await startPeer(platform, peerOptions(settings, found)))] as const
+    const start = async (): Promise<Peer> =>
+      new PublicPeer(await startPeer(platform, peerOptions(settings, found)))
+    return [found, await (found.isNewMachine ? startNewMachine(settings, start) : start())] as const
   })
   const { key, authority, stores, restored } = opened
   let backup: ServerBackup | undefined
@@ -94,11 +98,15 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     for (const name of [appNames.store, appNames.uploads])
       await chmod(join(folder, name), 0o700).catch(() => undefined)
     if (restored !== undefined) await takeIn(peer, restored, settings)
+    const isReturning = settings.machines.length > 0 && !opened.isNewMachine
+    const connect = isReturning ? await checkReturningMachine(peer, settings) : undefined
+    await opened.writeLabel()
+    if (streaming && stores) backup = await startBackup(peer, streaming, folder)
+    // This comes late, because the others send writes at once, which wait for the app's model.
+    await connect?.()
     // Only a server that is alone is restored to an earlier state, and it always answers itself.
     const ending = endEarlierTickets(peer).catch(() => undefined)
     if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
-    await opened.writeLabel()
-    if (streaming && stores) backup = await startBackup(peer, streaming, folder)
     const control = await controlServer(Object.assign(peer, ringTools(peer), { backup }), folder)
     const monitor = new Monitor(peer)
     return {
@@ -110,6 +118,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       uploads: join(folder, appNames.uploads),
       backup,
       isHealthy: () => monitor.health().healthy,
+      isReady: () => monitor.health().ready,
       passWebSocket: (...upgrade) =>
         void passWebSocket(...upgrade, stores ? innerAddresses : gatewaysOf(peer)),
       close: () => control.close(() => (stores ? stop() : leave(peer)))
@@ -120,7 +129,10 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   }
 }
 
-function peerOptions(settings: StoreSettings, { key, authority, stores }: AppFolder): PeerOptions {
+function peerOptions(
+  settings: StoreSettings,
+  { key, authority, stores, isNewMachine }: AppFolder
+): PeerOptions {
   const { cluster, peer, logger } = settings
   // The first app server publishes no address, so it has to be able to dial every other one.
   const role = stores
@@ -135,7 +147,7 @@ function peerOptions(settings: StoreSettings, { key, authority, stores }: AppFol
     ...role,
     cluster,
     logger,
-    join: settings.join,
+    join: isNewMachine ? [...settings.join, ...settings.machines] : settings.join,
     proxies: ['127.0.0.1', '::1', ...settings.proxies],
     authority: [authority, ...settings.earlierAuthorities],
     ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
@@ -166,7 +178,7 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
     'ERR_STORE_LOCKED',
     `Another process still uses ${folder}. One process runs on a folder, so stop the other one, ` +
       'and give a process manager such as PM2 a single instance. A second app server needs a ' +
-      'folder of its own and DYNAMESH_JOIN.',
+      'folder of its own, and DYNAMESH_MACHINES or DYNAMESH_JOIN.',
     { cause, details: { location: folder } }
   )
 

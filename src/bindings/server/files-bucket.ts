@@ -1,0 +1,81 @@
+/** The variable `DYNAMESH_FILES`, which keeps the uploads in a bucket that all machines reach. */
+import { openAsBlob } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { StoreError } from '../../core/errors.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { reasonOf } from '../../support/text.ts'
+import { s3PlaceOf, type Variable } from '../backup/options.ts'
+import type { UploadsBackup } from '../backup/saved-uploads.ts'
+import { arrivalsFolder, marksFolder } from '../files/server/file-storage.ts'
+import type { FileStorage, StoredFile } from '../files/server/file-storage.ts'
+import { filesIn } from '../files/server/folder-tree.ts'
+import { s3Storage } from '../files/server/s3-storage.ts'
+
+const movesMax = 16
+
+/** `undefined` without the variable. Throws `ERR_OPTIONS`. */
+export function filesBucketOf(variable: Variable, backup = ''): FileStorage | undefined {
+  const given = variable('DYNAMESH_FILES')
+  if (given === undefined) return undefined
+  const reader = new OptionReader('variables for files', {}, [])
+  const { to, location, region, keys } = s3PlaceOf(
+    given,
+    reader,
+    variable,
+    'DYNAMESH_FILES must be s3://BUCKET/FOLDER, or the URL of a bucket without a password or a query'
+  )
+  if (`${location}/`.startsWith(`${backup}/`) || backup.startsWith(`${location}/`))
+    reader.problem('ERR_OPTIONS', 'DYNAMESH_FILES and the backup each need a folder of their own')
+  reader.finish()
+  return s3Storage({ bucketUrl: to, region, credentials: () => keys.current() })
+}
+
+/** A file leaves the folder only once the bucket has it, so a start that is cut off is repeated. */
+export async function moveUploads(
+  folder: string,
+  bucket: FileStorage,
+  backup: UploadsBackup | undefined,
+  warn: (message: string) => void
+): Promise<void> {
+  let hasBegun = false
+  async function move(below: string, send: (file: StoredFile) => unknown): Promise<void> {
+    const files = filesIn(join(folder, below), {})
+    const work = async (): Promise<void> => {
+      for await (const file of files) {
+        if (!hasBegun) warn(`Moving the files of ${folder} into the bucket. The app starts then.`)
+        hasBegun = true
+        await send(file)
+        await rm(join(folder, below, file.path))
+        await backup?.changed([below + file.path])
+      }
+    }
+    for (const result of await Promise.allSettled(Array.from({ length: movesMax }, work)))
+      if (result.status === 'rejected') throw notMovedError(folder, result.reason)
+  }
+  await move(`${marksFolder}/`, ({ path }) => bucket.extended?.delete(path))
+  await move('', file => upload(folder, file, bucket))
+  await move(`${arrivalsFolder}/`, ({ path }) => bucket.extended?.arrivals?.add(path))
+  for (const unfinished of ['.drafts', '.parts'])
+    await rm(join(folder, unfinished), { recursive: true, force: true })
+}
+
+async function upload(folder: string, file: StoredFile, bucket: FileStorage): Promise<void> {
+  const { path, bytes } = file
+  // The folder may be from an old backup.
+  if (await bucket.extended?.isDeleted(path)) return
+  if (!('sign' in bucket.upload)) throw new Error('The storage is no bucket.')
+  const { url, headers } = await bucket.upload.sign({ path, bytes, hash: '' })
+  const body = await openAsBlob(join(folder, path))
+  const answer = await fetch(url, { method: 'PUT', headers, body, redirect: 'error' })
+  await answer.body?.cancel()
+  if (!(await bucket.has(path))) throw new Error(`It answers with status ${answer.status}.`)
+}
+
+const notMovedError = (folder: string, cause: unknown): StoreError =>
+  new StoreError(
+    'ERR_IO',
+    `The bucket does not take the files of ${folder}. None is lost. Check DYNAMESH_FILES and the ` +
+      `rights of AWS_ACCESS_KEY_ID, and start again. ${reasonOf(cause)}`,
+    { cause }
+  )

@@ -1,0 +1,39 @@
+/** During a deploy, a page from one machine asks the balancer for scripts that another one lacks. */
+
+/** Marks a request of another machine, which is not passed on again. */
+const askedHeader = 'dynamesh-asked'
+const answerMs = 5000
+
+/** No header of the visitor is passed on, so the answer is one that anybody may get. */
+export async function fromOtherMachines(
+  machines: readonly string[],
+  request: Request
+): Promise<Response> {
+  const { pathname, search } = new URL(request.url)
+  const isPassed = request.method === 'GET' && !request.headers.has(askedHeader)
+  const asks = (isPassed ? machines : []).map(machine => ({ machine, end: new AbortController() }))
+  const endAllBut = (kept?: AbortController): void => {
+    for (const { end } of asks) if (end !== kept) end.abort()
+  }
+  const timer = setTimeout(endAllBut, answerMs)
+  const found = await Promise.any(
+    asks.map(async ({ machine, end }) => {
+      const answer = await fetch(new URL(machine).origin + pathname + search, {
+        headers: { [askedHeader]: '1' },
+        redirect: 'error',
+        signal: end.signal
+      })
+      if (answer.status !== 200) throw new Error('This machine lacks the file too.')
+      return { answer, end }
+    })
+  ).catch(() => undefined)
+  clearTimeout(timer)
+  endAllBut(found?.end)
+  if (found === undefined)
+    return new Response('Not found\n', { status: 404, headers: { 'cache-control': 'no-store' } })
+  // `fetch` has unpacked the body, so the headers on its encoding and its length are wrong now.
+  const headers = [...found.answer.headers].filter(([name]) =>
+    /^(content-(type|security-policy)|cache-control)$/.test(name)
+  )
+  return new Response(found.answer.body, { headers })
+}

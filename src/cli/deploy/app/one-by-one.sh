@@ -1,0 +1,25 @@
+# deploy.sh runs this for an app on several machines. It stops at the first machine that fails.
+set -e -o pipefail
+. ./machines.sh
+secrets=$(cat ~/my-app.env)
+new= running= urls=
+
+for machine in $machines; do
+  ssh root@$machine true ||
+    { echo "$machine is away. Replace it, or take it out of machines.sh." >&2; exit 1; }
+  if answers $machine health; then running+=" $machine"; else new+=" $machine"; fi
+  urls+="${urls:+,}http://$machine:3000"
+done
+# A single machine has nobody to ask, so an empty one restores itself from the backup.
+[[ $urls = *,* ]] || urls=
+
+# New machines come first, so that two others run while one restarts.
+for machine in $new $running; do
+  echo "Deploying to $machine"
+  printf '%s\n' HOST=0.0.0.0 DYNAMESH_PROXIES=$network DYNAMESH_MACHINES=$urls "$secrets" |
+    ssh root@$machine install -m 600 /dev/stdin /etc/my-app.env
+  TO=$machine IS_BUILT=1 bash deploy.sh "$@"
+  # After a power cut, the first machine has nobody to reach yet.
+  [ -z "$running" ] || answers $machine health/ready --retry 30 --retry-delay 1 ||
+    { ssh root@$machine curl -s http://127.0.0.1:3000/mesh/health/ready >&2; exit 1; }
+done

@@ -1,0 +1,141 @@
+/**
+ * The start of an app that runs on several equal machines. They reach each other through the app's
+ * own port, which opens only after this start. So a machine that answers has the data, and two empty
+ * machines can never meet and found an empty cluster.
+ */
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { fetchPeerList } from '../../../adapters/libp2p/dialling/peer-list.ts'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { isStoreError, StoreError } from '../../../core/errors.ts'
+import type { Logger } from '../../../ports/logger.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { entryPeersOf } from '../../../store/engine/connectivity.ts'
+import type { FolderSettings } from './folder.ts'
+import { appNames } from './layout.ts'
+
+interface MachineSettings extends FolderSettings {
+  readonly folderWaitMs: number
+  readonly logger: Logger
+}
+
+const waitsMs = { answer: 3000, askAgain: 500, connect: 10_000, look: 50 } as const
+
+/** Starts the peer of a machine without data, and resolves when that has its copy. */
+export async function startNewMachine(
+  settings: MachineSettings,
+  start: () => Promise<Peer>
+): Promise<Peer> {
+  const { folder, folderWaitMs, logger } = settings
+  logger.warn(`${folder} has no data yet. The app starts once the other machines have sent theirs.`)
+  // Until one answers the folder stays empty, so that it can still be restored from the backup.
+  const endMs = performance.now() + folderWaitMs
+  while ((await answeringPeers(settings)).length === 0) {
+    if (performance.now() >= endMs) throw nobodyError(settings)
+    await pause(waitsMs.askAgain)
+  }
+  const mark = join(folder, appNames.joining)
+  await writeFile(mark, '', { flush: true })
+  await syncFolder(folder)
+  const peer = await start().catch((error: unknown) => {
+    throw isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' ? refusedError(error) : error
+  })
+  try {
+    await untilFilled(peer, settings)
+    await rm(mark)
+    await syncFolder(folder)
+    return peer
+  } catch (error) {
+    await peer.stop()
+    throw error
+  }
+}
+
+/** The copy may take any time, for as long as another machine answers. */
+async function untilFilled(peer: Peer, settings: MachineSettings): Promise<void> {
+  const patienceMs = Math.max(settings.folderWaitMs, waitsMs.connect)
+  for (let heardAtMs = performance.now(); ; await pause(waitsMs.look)) {
+    const isReaching = reachedBy(peer).length > 0
+    if (isReaching && peer.status().state === 'up') return
+    if (isReaching) heardAtMs = performance.now()
+    else if (performance.now() - heardAtMs > patienceMs) throw nobodyError(settings)
+  }
+}
+
+/**
+ * For a machine with data, whose peer has dialled nobody yet: two clusters with one name and one key
+ * would merge when they meet. Gives the function that connects it. If nobody answers it starts all
+ * the same, since after a power cut one machine has to be the first.
+ */
+export async function checkReturningMachine(
+  peer: Peer,
+  settings: MachineSettings
+): Promise<() => Promise<void>> {
+  const answering = await answeringPeers(settings)
+  if (answering.includes(peer.peerId)) throw copiedError(settings)
+  const known = answering.filter(id => peer.members().some(({ peerId }) => peerId === id))
+  if (answering.length === 0)
+    settings.logger.warn(`${noAnswer(settings)} This machine starts with the data that it has.`)
+  else if (known.length === 0) throw foreignError(settings)
+  return async () => {
+    await peer.join(settings.machines)
+    const endMs = performance.now() + waitsMs.connect
+    while (!known.every(id => reachedBy(peer).includes(id)) && performance.now() < endMs)
+      await pause(waitsMs.look)
+  }
+}
+
+async function answeringPeers({ machines }: MachineSettings): Promise<readonly string[]> {
+  const signal = AbortSignal.timeout(waitsMs.answer)
+  const lists = await Promise.allSettled(
+    machines.map(url => fetchPeerList(url, signal, systemClock()))
+  )
+  return entryPeersOf(lists.flatMap(list => ('value' in list ? list.value.addresses : [])))
+}
+
+/** Throws if the peer has stopped, or is turned away. */
+function reachedBy(peer: Peer): readonly string[] {
+  const stopped = peer.stopped().snapshot()
+  if (stopped !== undefined) throw stopped
+  const { refusal } = peer.status()
+  if (refusal !== undefined) throw refusedError(refusal)
+  return peer
+    .members()
+    .filter(({ durable, reachability }) => durable && reachability === 'reachable')
+    .map(({ peerId }) => peerId)
+}
+
+const noAnswer = ({ machines }: MachineSettings): string =>
+  `No other machine answers at ${machines.join(', ')}. Check DYNAMESH_MACHINES and the firewall, ` +
+  'and that the app there listens on that address, as with HOST=0.0.0.0.'
+
+const nobodyError = (settings: MachineSettings): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${settings.folder} lacks the app's data. ${noAnswer(settings)} If the app is new, or all its ` +
+      'machines are lost, first start one machine without DYNAMESH_MACHINES.'
+  )
+
+const refusedError = ({ code, message }: Pick<StoreError, 'code' | 'message'>): StoreError =>
+  new StoreError(
+    code,
+    'The other machines do not let this one in. Give all machines the same DYNAMESH_KEY and the ' +
+      `same option cluster. The first machine has the key in the file "${appNames.key}" of its folder. ${message}`
+  )
+
+const emptyAdvice = 'move the folder away, and this machine gets its data from the others'
+
+const foreignError = ({ folder }: MachineSettings): StoreError =>
+  new StoreError(
+    'ERR_STORE_CLUSTER',
+    `${folder} is of another cluster: it knows none of the machines that answer. Check ` +
+      `DYNAMESH_MACHINES. If those machines have the right data, ${emptyAdvice}.`
+  )
+
+const copiedError = ({ folder }: MachineSettings): StoreError =>
+  new StoreError(
+    'ERR_DUPLICATE_IDENTITY',
+    `${folder} is a copy of the folder of a running machine. Each needs its own, so ${emptyAdvice}.`
+  )
