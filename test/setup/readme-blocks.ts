@@ -38,6 +38,7 @@ export function readmeBlocks(): readonly Block[] {
     'docs/tutorial.md',
     'docs/going-to-production.md',
     'docs/growing.md',
+    'docs/operating/servers-beside-an-app.md',
     'docs/operating/four-machines.md',
     'docs/guides/passwords.md'
   ]

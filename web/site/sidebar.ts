@@ -78,7 +78,7 @@ const running: Floor = {
       ['Monitoring', 'docs/operating/monitoring.md']
     ],
     'More machines': [
-      ['Growing to three servers', 'docs/growing.md'],
+      ['Growing to three machines', 'docs/growing.md'],
       ['Running servers', 'docs/operating/servers.md'],
       ['Networking', 'docs/operating/networking.md'],
       ['Membership', 'docs/operating/membership.md']
@@ -106,6 +106,7 @@ const below: Floor = {
       ['HTTP', 'docs/guides/http.md'],
       ['LevelDB', 'docs/guides/leveldb.md'],
       ['Simulation', 'docs/guides/simulation.md'],
+      ['Servers beside an app', 'docs/operating/servers-beside-an-app.md'],
       ['An app of 0.4.0', 'docs/operating/four-machines.md']
     ],
     Design: [

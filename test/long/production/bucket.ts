@@ -14,6 +14,8 @@ export interface Bucket {
   /** For the commands of the page. */
   readonly variables: Readonly<Record<string, string>>
   ask(path: string, request?: RequestInit): Promise<string>
+  /** Of all objects in `files`. */
+  sizes(): Promise<readonly number[]>
 }
 
 /** It ends with this process. */
@@ -30,6 +32,17 @@ export async function startBucket(folder: string): Promise<Bucket> {
   assert.ok((await client.fetch(new URL('/backups', options.bucketUrl), { method: 'PUT' })).ok)
   return {
     variables: { KEY_ID: options.accessKeyId, KEY_SECRET: options.secretAccessKey },
+    async sizes() {
+      const sizes: number[] = []
+      for (let after = ''; ;) {
+        const page = await this.ask(`?list-type=2&start-after=${encodeURIComponent(after)}`)
+        for (const [, key = '', size] of page.matchAll(/<Key>(.*?)<.*?<Size>(\d+)/g)) {
+          sizes.push(Number(size))
+          after = key
+        }
+        if (!page.includes('<IsTruncated>true')) return sizes
+      }
+    },
     async ask(path, request) {
       const answer = await client.fetch(options.bucketUrl + path, request)
       assert.equal(answer.status, 200)

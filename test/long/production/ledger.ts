@@ -16,6 +16,10 @@ export class Ledger {
   readonly #rows = new Map<string, Row>()
   #begun = 0
 
+  get tasks(): number {
+    return this.#rows.size
+  }
+
   get photos(): number {
     return [...this.#rows.values()].filter(({ hasFile }) => hasFile).length
   }

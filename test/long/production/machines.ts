@@ -12,6 +12,8 @@ import { join } from 'node:path'
 import { ensureBrowser } from '../../setup/browser.ts'
 
 export const router = '10.0.0.254'
+/** A public address that a host can lead to any machine. */
+export const floating = '10.0.0.100'
 
 const programs: Readonly<Record<string, string>> = {
   ssh: `address=\${1#root@}; shift; export ROOT="$MACHINES/$address"
@@ -133,10 +135,15 @@ export class Machines {
       ${cable(address, address)}
       ip link set to-${address} master private
       ip -n ${address} route add 192.168.1.0/24 via ${router}
+      ip -n ${address} address add ${floating}/32 dev lo
       touch on`)
     this.#writeNames(this.pathOn(address, 'etc'))
     for (const [path, text] of Object.entries(proxyFiles))
       writeFileSync(this.pathOn(address, `etc/${path}`), `${text}\n`)
+  }
+
+  float(to: string): void {
+    this.#shell(`ip route replace ${floating}/32 via ${to}`)
   }
 
   /** As at a power cut, the cable goes first, so that no connection is closed. */

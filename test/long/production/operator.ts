@@ -1,4 +1,4 @@
-/** Follows sections of the manual in an app's folder. Only the bucket's key and `~` are replaced. */
+/** Follows sections of the manual in an app's folder. Only the bucket's key is replaced. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -48,8 +48,8 @@ export class Operator {
   run(text = 'false', variables: Readonly<Record<string, string>> = {}): Promise<string> {
     // In the reader's terminal, this file has been read before.
     const start = existsSync(join(this.app, 'machines.sh')) ? '. ./machines.sh\n' : ''
-    const script = text.replaceAll('~/', `${this.#folder}/`).replace(/\bKEY_(ID|SECRET)\b/g, '$$$&')
-    const all = { ...this.#machines.variables, ...variables }
+    const script = text.replace(/\bKEY_(ID|SECRET)\b/g, '$$$&')
+    const all = { ...this.#machines.variables, HOME: this.#folder, ...variables }
     return new Shell(this.app, start + script, all).succeeds()
   }
 

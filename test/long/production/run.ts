@@ -1,6 +1,8 @@
 /**
  * `npm run long -- production [caddy | nginx | 0.4.0]`: follows the pages on production with their
  * own commands and files, a real proxy with TLS, MinIO and Chromium. For Linux, as root.
+ * `growth-caddy` leaves out the faults of the single machine, and `servers-caddy` adds servers of
+ * `dynamesh start` in place of equal machines. Both are there for nginx too.
  *
  * The apps are installed here, because that needs the registry. All else runs in namespaces of its
  * own: the machine's network and users are not touched, and no process outlives the run.
@@ -25,9 +27,14 @@ for file in *.template; do mv $file \${file%.template}; done`
 const install = `npm install
 mkdir ../ci; cp -r package.json package-lock.json vendor ../ci; npm ci --prefix ../ci --omit=dev
 npm install --prefix ../install ./vendor/dynamesh.tgz`
+const starter = { script: 'story.ts', app: create }
 const stories = {
-  caddy: { script: 'story.ts', app: create },
-  nginx: { script: 'story.ts', app: create },
+  caddy: starter,
+  nginx: starter,
+  'growth-caddy': starter,
+  'growth-nginx': starter,
+  'servers-caddy': starter,
+  'servers-nginx': starter,
   '0.4.0': { script: 'four-machines.ts', app: `${create}\n${goBack}` }
 }
 
@@ -37,7 +44,9 @@ ensurePrograms({ caddy: 'caddy', nginx: 'nginx', openssl: 'openssl', ip: 'iprout
 assert.ok(installed('minio'), 'Put minio on the PATH. conda-forge has it as minio-server.')
 ensureBrowser()
 const word = process.argv.slice(2).find(each => !each.startsWith('--'))
-const chosen = Object.entries(stories).filter(([name]) => name === (word ?? name))
+const chosen = Object.entries(stories).filter(([name]) =>
+  word === undefined ? !name.startsWith('growth') : name === word
+)
 assert.notEqual(chosen.length, 0, `the words are ${Object.keys(stories).join(', ')}`)
 
 let failed = 0

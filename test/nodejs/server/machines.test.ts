@@ -4,6 +4,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { join } from 'node:path'
 import { betterAuth } from 'better-auth'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { z } from 'zod'
 import { filesIn } from '../../../src/bindings/files/server/folder-tree.ts'
 import { defineAction } from '../../../src/entry/actions.ts'
 import { dynameshAdapter } from '../../../src/entry/better-auth.ts'
@@ -64,6 +65,7 @@ test('each of three machines is lost in turn, and then all of them', async () =>
       },
       actions: peer => ({
         count: defineAction({
+          input: z.object({}),
           decide: () => ({}),
           apply: async (_, { update }) => void (await update(countsOf(peer), 'a', (n = 0) => n + 1))
         })
@@ -152,7 +154,7 @@ test("another cluster's folder is refused, also with the same name and key, and 
   await addOne(staging.mesh.peer)
   await staging.mesh.stop()
   const { mesh, url } = await serving({ key, startAnew: true })
-  const foreign = await errorOf(backEnd({ data: staging.data, key, machines: [url] }))
+  const foreign = await errorOf(() => backEnd({ data: staging.data, key, machines: [url] }))
   expect(foreign.message).toMatch(/is of another cluster.*move the folder away/)
   expect([mesh.peer.members().length, await countOf(mesh.peer)]).toEqual([1, undefined])
 

@@ -26,7 +26,7 @@ import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './o
 export const referencePages: readonly string[] = projectFiles(
   'docs/reference/**/*.md',
   'docs/going-to-production.md',
-  'docs/growing.md'
+  'docs/operating/servers-beside-an-app.md'
 )
 
 const languages: Readonly<Record<string, string>> = {
