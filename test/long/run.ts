@@ -152,7 +152,7 @@ const runs: Readonly<Record<string, LongRun>> = {
   },
   production: {
     script: 'production/run.ts',
-    shows: 'the starter goes live, is restored, and grows to three servers; needs root',
+    shows: 'the starter goes live, is restored, and grows to three machines; needs root',
     needsBuild: true
   },
   deployment: {
