@@ -32,7 +32,7 @@ export async function startBucket(folder: string): Promise<Bucket> {
   assert.ok((await client.fetch(new URL('/backups', options.bucketUrl), { method: 'PUT' })).ok)
   return {
     variables: { KEY_ID: options.accessKeyId, KEY_SECRET: options.secretAccessKey },
-    async sizes() {
+    async sizes(this: Bucket) {
       const sizes: number[] = []
       for (let after = ''; ;) {
         const page = await this.ask(`?list-type=2&start-after=${encodeURIComponent(after)}`)

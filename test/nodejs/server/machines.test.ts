@@ -51,7 +51,7 @@ test(
     const hooked = new Set<number | undefined>()
     let headers = new Headers()
 
-    async function machine(index: number, machines = urls, startAnew = false) {
+    async function machine(index: 0 | 1 | 2, machines = urls, startAnew = false) {
       const data = await newFolder()
       const mesh = await startServer({
         cluster,
@@ -70,8 +70,7 @@ test(
           count: defineAction({
             input: z.object({}),
             decide: () => ({}),
-            apply: async (_, { update }) =>
-              void (await update(countsOf(peer), 'a', (n = 0) => n + 1))
+            apply: (_, { update }) => update(countsOf(peer), 'a', (n = 0) => n + 1)
           })
         }),
         onChange: { visits: ({ after }) => void hooked.add(after) }
@@ -80,27 +79,30 @@ test(
       const lose = () => (mesh.peer.cutNetwork(true), mesh.peer.stop().then(mesh.stop))
       onTestFinished(() => mesh.peer.stop().then(mesh.stop))
       const { api } = betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) })
-      mesh.attach(ports[index]!.server)
+      mesh.attach(ports[index].server)
       return { mesh, data, api, lose }
     }
     const bodyOf = (name: string) => ({ name, email: `${name}@tasks.example`, password })
-    const all = [await machine(0, [], true)]
-    all.push(...(await Promise.all([machine(1), machine(2)])))
-    headers = cookiesOf(await all[0]!.api.signUpEmail({ body: bodyOf('ada'), returnHeaders: true }))
-    await all[0]!.mesh.teams.found('ada', 'Firm', { id: 'firm' })
-    all[0]!.mesh.attach(balancer.server)
+    const first = await machine(0, [], true)
+    const [second, third] = await Promise.all([machine(1), machine(2)])
+    const all = [first, second, third]
+    headers = cookiesOf(await first.api.signUpEmail({ body: bodyOf('ada'), returnHeaders: true }))
+    await first.mesh.teams.found('ada', 'Firm', { id: 'firm' })
+    first.mesh.attach(balancer.server)
     const session = await (await browserAt(balancer.url))()
     const { visits } = collectionsOf(session.peer, model).team('firm')
-    expect((await runCommand(['evict', '--dead', '--data', all[0]!.data])).code).toBe(64)
+    expect((await runCommand(['evict', '--dead', '--data', first.data])).code).toBe(64)
 
-    for (const index of [0, 1]) {
-      const next = all[index + 1]!
+    for (const [index, lost, next] of [
+      [0, first, second],
+      [1, second, third]
+    ] as const) {
       await eventually(() =>
         expect(
           next.mesh.peer.members().filter(one => one.reachability === 'reachable')
         ).toHaveLength(2)
       )
-      await all[index]!.lose()
+      await lost.lose()
       next.mesh.attach(balancer.server)
       await next.api.signUpEmail({ body: bodyOf(`user${index}`) })
       await visits.update('door', (count = 0) => count + 1)

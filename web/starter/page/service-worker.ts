@@ -13,7 +13,7 @@ addPlugins([
   {
     async requestWillFetch({ request, event }) {
       // This URL names the file's revision, since two versions answer during a deploy.
-      const exact = event.type === 'install' && getCacheKeyForURL(request.url)
+      const exact = (event as Event).type === 'install' && getCacheKeyForURL(request.url)
       // A redirect leads to a login, which must not be kept in place of the page.
       return new Request(exact || request, { redirect: 'error', cache: request.cache })
     },

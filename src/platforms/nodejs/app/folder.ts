@@ -52,8 +52,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const found = await contentsOf(folder)
   const { label, hasData, isRestored } = found
   const joins = joinsOthers(settings)
-  if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
-  if (!hasData && !joins && folder.split(sep).includes('.next')) throw buildFolderError(folder)
+  checkFits(settings, found)
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
@@ -95,11 +94,20 @@ export async function needsRestore(settings: FolderSettings): Promise<boolean> {
 const joinsOthers = (settings: FolderSettings): boolean =>
   settings.join.length + settings.machines.length > 0
 
-function needsOthersData({ folder, machines }: FolderSettings, found: Contents): boolean {
-  if (machines.length === 0 && found.isJoining) throw halfFilledError(folder)
-  if (machines.length > 0 && found.isRestored) throw restoredMachineError(folder)
-  return machines.length > 0 && (found.isJoining || !found.hasData)
+function checkFits(
+  settings: FolderSettings,
+  { label, hasData, isJoining, isRestored }: Contents
+): void {
+  const { folder, cluster, machines } = settings
+  if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
+  if (!hasData && settings.join.length === 0 && folder.split(sep).includes('.next'))
+    throw buildFolderError(folder)
+  if (machines.length === 0 && isJoining) throw halfFilledError(folder)
+  if (machines.length > 0 && isRestored) throw restoredMachineError(folder)
 }
+
+const needsOthersData = ({ machines }: FolderSettings, found: Contents): boolean =>
+  machines.length > 0 && (found.isJoining || !found.hasData)
 
 interface Contents {
   readonly isJoining: boolean

@@ -80,7 +80,7 @@ export async function checkReturningMachine(
     settings.logger.warn(`${noAnswer(settings)} This machine starts with the data that it has.`)
   else if (known.length === 0) throw foreignError(settings)
   return async () => {
-    await peer.join(settings.machines)
+    peer.join(settings.machines)
     const endMs = performance.now() + waitsMs.connect
     while (!known.every(id => reachedBy(peer).includes(id)) && performance.now() < endMs)
       await pause(waitsMs.look)
