@@ -15,6 +15,8 @@ ssh root@$web sh -e <<END
 id my-app || useradd --system my-app
 install -d -o my-app -m 700 /var/lib/my-app
 npm ci --prefix /opt/my-app.next --omit=dev
+# While other machines serve, the old process must not answer with the new files.
+[ -z "$machines" ] || [ ! -d /opt/my-app ] || systemctl stop my-app
 rm -rf /opt/my-app.last
 [ ! -d /opt/my-app ] || mv /opt/my-app /opt/my-app.last
 mv /opt/my-app.next /opt/my-app
