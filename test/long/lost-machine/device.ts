@@ -25,12 +25,15 @@ const rules = defineTeams({
 let visitors = 0
 
 /** As a user who presses the button again while the app is away. */
-export async function patiently<Result>(attempt: () => Promise<Result>): Promise<Result> {
+export async function patiently<Result>(
+  attempt: () => Promise<Result>,
+  isPassing = (_: unknown) => true
+): Promise<Result> {
   for (const endMs = performance.now() + 300_000; ; await pause(300)) {
     try {
       return await attempt()
     } catch (error) {
-      if (performance.now() > endMs) throw error
+      if (performance.now() > endMs || !isPassing(error)) throw error
     }
   }
 }

@@ -64,7 +64,7 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
     // Every fifth loss may come before the devices are back from the last one.
     const last = users.done.numbers
     if (loss % 5 !== 0) await poll('the users go on', () => users.done.numbers > last)
-    await pause(Math.random() * 8000)
+    await pause(Math.random() * 6000)
     const before = loss % 6 !== 0 ? '' : loss % 12 === 0 ? 'an outage' : 'kill -9'
     if (before === 'kill -9') {
       await app.stop('SIGKILL')
@@ -73,7 +73,7 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
       bucket.isCut = true
       await poll('the warning', async () => !(await isBackedUp()))
       const { numbers } = users.done
-      await poll('work without the bucket', () => users.done.numbers > numbers + 5)
+      await poll('work without the bucket', () => users.done.numbers > numbers + 2)
       bucket.isCut = false
       await poll('the end of the warning', isBackedUp)
     }

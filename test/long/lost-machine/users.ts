@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { FileReference } from '../../../src/entry/nodejs-files.ts'
 import { stateOfDevice } from '../../../src/bindings/session/all-work.ts'
+import { isStoreError } from '../../../src/core/errors.ts'
 import type { BuiltStarter } from '../../setup/built-starter.ts'
 import { poll } from '../../setup/scrape.ts'
 import { enter, openDevice, patiently, type Device } from './device.ts'
@@ -18,6 +19,9 @@ interface User {
   readonly invoices: Map<string, string>
   readonly photos: Map<FileReference, Buffer>
 }
+
+/** Such a call has done nothing. */
+const isBusy = (error: unknown): boolean => isStoreError(error) && error.code === 'ERR_OVERLOADED'
 
 export class Users {
   readonly done = {
@@ -42,9 +46,18 @@ export class Users {
   async begin(): Promise<void> {
     const hosts = [await this.#signUp(), await this.#signUp(), await this.#signUp()]
     for (const host of hosts) {
-      this.#repeat(600, round => this.#editOrDelete(host, round))
+      // A busy machine would never work off a backlog, so a user gets only so far ahead.
+      this.#repeat(
+        800,
+        round => this.#editOrDelete(host, round),
+        () => 6 * (host.invoices.size + 1)
+      )
       this.#repeat(2000, round => this.#takeNumber(host, `invoice-${round}`))
-      this.#repeat(10_000, round => this.#upload(host, `photo-${round}`))
+      this.#repeat(
+        10_000,
+        round => this.#upload(host, `photo-${round}`),
+        () => host.invoices.size / 2 + 1
+      )
     }
     this.#repeat(3000, round =>
       this.#haveGuest(hosts[round % hosts.length] as User, round % 2 === 0)
@@ -102,10 +115,14 @@ export class Users {
     }
   }
 
-  #repeat(pauseMsMax: number, work: (round: number) => Promise<void>): void {
+  #repeat(
+    pauseMsMax: number,
+    work: (round: number) => Promise<void>,
+    roundsMax = () => Infinity
+  ): void {
     const loop = async (): Promise<void> => {
       for (let round = 0; !this.#isOver; await pause(Math.random() * pauseMsMax))
-        await work(round++)
+        if (round < roundsMax()) await work(round++)
     }
     this.#loops.push(loop())
   }
@@ -140,8 +157,12 @@ export class Users {
     photo: FileReference | null = null
   ): Promise<void> {
     const tasks = device.tasks(team)
-    if (edits.has(id)) await tasks.update(id, old => old && { ...old, edits: old.edits + 1 })
-    else await tasks.put(id, { title: id, done: false, photo, edits: 1 })
+    if (edits.has(id))
+      await patiently(
+        () => tasks.update(id, old => old && { ...old, edits: old.edits + 1 }),
+        isBusy
+      )
+    else await patiently(() => tasks.put(id, { title: id, done: false, photo, edits: 1 }), isBusy)
     edits.set(id, (edits.get(id) ?? 0) + 1)
     this.done.edits++
   }
@@ -150,14 +171,14 @@ export class Users {
   async #editOrDelete(host: User, round: number): Promise<void> {
     const id = `task-${Math.floor(round / 4)}`
     if (round % 12 !== 11) return this.#edit(host.device, host, id)
-    await host.device.tasks(host.team).delete(id)
+    await patiently(() => host.device.tasks(host.team).delete(id), isBusy)
     host.edits.delete(id)
     this.done.deletes++
   }
 
   async #takeNumber({ device, team, invoices }: User, id: string): Promise<void> {
     const { refusal } = await device.actions.answer(
-      await device.actions.send('invoice', { team, id })
+      await patiently(() => device.actions.send('invoice', { team, id }), isBusy)
     )
     assert.equal(refusal, undefined)
     const number = await patiently(
