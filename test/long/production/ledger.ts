@@ -59,7 +59,13 @@ export class Ledger {
   async during<T>(users: readonly User[], event: () => Promise<T>): Promise<T> {
     const over = new AbortController()
     const working = users.map(async user => {
-      while (!over.signal.aborted) await this.work(user).then(() => pause(restMs))
+      while (!over.signal.aborted) {
+        const startMs = performance.now()
+        await this.work(user)
+        // On a busy computer the list would grow until the browser does nothing but draw it.
+        const ms = Math.max(restMs, 3 * (performance.now() - startMs))
+        await pause(ms, undefined, { signal: over.signal }).catch(() => {})
+      }
       await this.work(user)
     })
     const [result] = await Promise.all([event().finally(() => over.abort()), ...working])

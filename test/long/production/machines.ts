@@ -155,7 +155,7 @@ export class Machines {
 
   /** The end of each unit's log. */
   logs(): string {
-    return globSync('machines/10.*/var/log/{*.log,nginx/error.log}', { cwd: this.#folder })
+    return globSync('machines/[0-9]{,[0-9]}/var/log/{*.log,nginx/error.log}', { cwd: this.#folder })
       .map(path => `${path}:\n${readFileSync(join(this.#folder, path), 'utf8').slice(-2500)}`)
       .join('\n')
   }

@@ -4,7 +4,7 @@ set -e -o pipefail
 web=${TO:-$web}
 
 [ -n "$IS_BUILT" ] || npm run build
-[ -z "$machines" ] || [ -n "$TO" ] || exec bash one-by-one.sh "$@"
+[ -z "$machines" ] || [ -n "$IS_STEP" ] || exec bash one-by-one.sh "$@"
 ssh root@$web 'rm -rf /opt/my-app.next && mkdir /opt/my-app.next'
 # The tar of macOS would exclude these four names at any depth.
 find . -mindepth 1 -maxdepth 1 ! -name node_modules ! -name data ! -name .git ! -name backups |

@@ -14,11 +14,11 @@ done
 [[ $urls = *,* ]] || urls=
 
 # New machines come first, so that two others run while one restarts.
-for machine in $new $running; do
+for machine in ${TO:-$new $running}; do
   echo "Deploying to $machine"
   printf '%s\n' HOST=0.0.0.0 DYNAMESH_PROXIES=$network DYNAMESH_MACHINES=$urls "$secrets" |
     ssh root@$machine install -m 600 /dev/stdin /etc/my-app.env
-  TO=$machine IS_BUILT=1 bash deploy.sh "$@"
+  TO=$machine IS_BUILT=1 IS_STEP=1 bash deploy.sh "$@"
   # After a power cut, the first machine has nobody to reach yet.
   [ -z "$running" ] || answers $machine health/ready --retry 30 --retry-delay 1 ||
     { ssh root@$machine curl -s http://127.0.0.1:3000/mesh/health/ready >&2; exit 1; }
