@@ -2,6 +2,8 @@
 import { Device, type World } from './device.ts'
 import { endDay } from './ending.ts'
 import { faults, type Fault } from './faults.ts'
+import { AfterWrites } from './hooks/after-writes.ts'
+import { hookFaults } from './hooks/events.ts'
 import { Ledger, tokensIn } from './ledger.ts'
 import { openOffice, orderFaults } from './orders/events.ts'
 import { Referee } from './orders/referee.ts'
@@ -59,6 +61,7 @@ async function play(world: World): Promise<void> {
         if (operation.type !== 'put') continue
         for (const token of tokensIn(operation.value)) ledger.arrived(ledger.named(token))
         if (scene.hasTeams) rights.stored(operation.key, operation.value)
+        world.afterWrites?.stored(operation.key, operation.value)
         if (scene.hasRules) referee.stored(operation.key, operation.value)
         if (scene.hasStream) servers.invoices.stored(operation.key)
       }
@@ -68,7 +71,8 @@ async function play(world: World): Promise<void> {
       if (scene.hasRules) referee.sent(from, to, message)
     }
   }
-  await servers.start(scene.pick(scene.hasRules ? [1, 3] : [1, 1, 1, 3]))
+  if (scene.hasHooks) world.afterWrites = new AfterWrites(scene, ledger, servers)
+  await servers.start(scene.hasHooks ? 3 : scene.pick(scene.hasRules ? [1, 3] : [1, 1, 1, 3]))
   if (scene.hasRules) await openOffice(world)
   else if (scene.hasTeams) await foundOffice(world)
   addDevices(world)
@@ -92,6 +96,7 @@ async function play(world: World): Promise<void> {
   scene.isEnding = true
   await endDay(world)
   world.referee.dayEnds()
+  await world.afterWrites?.dayEnds()
 }
 
 function addDevices(world: World): void {
@@ -116,6 +121,7 @@ function faultsOfDay(scene: Scene): readonly (readonly [string, Fault])[] {
   if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))
   else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
   if (scene.hasStream) kinds.push(...Object.entries(streamFaults).filter(() => scene.oneIn(2)))
+  if (scene.hasHooks) kinds.push(...Object.entries(hookFaults), ...Object.entries(hookFaults))
   return kinds
 }
 

@@ -12,6 +12,7 @@ import { idOf } from '../scenarios/authority.ts'
 import type { Absence } from './absence.ts'
 import type { FileRows } from './file-device.ts'
 import type { Account, Ledger } from './ledger.ts'
+import type { AfterWrites } from './hooks/after-writes.ts'
 import type { Referee } from './orders/referee.ts'
 import { Page } from './page.ts'
 import type { Scene } from './scene.ts'
@@ -35,6 +36,7 @@ export interface World {
   readonly referee: Referee
   readonly links: InvitationLink[]
   changedPage?: ChangedPage
+  afterWrites?: AfterWrites
 }
 
 /** A silent link is not closed, and carries nothing. */

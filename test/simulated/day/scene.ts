@@ -27,6 +27,9 @@ export const dayChecks = {
   DISAGREE: 'at rest the roster, the lists and the pages show the same members',
   'LET-IN': 'no server stores what a rule of the model forbids',
   'TURNED-AWAY': 'no edit that the rules allow is refused',
+  'NO-LINE': 'each change that a server has taken has a line with its user',
+  'NO-CALL': 'the hook is called for each such change',
+  'CALL-OVERTAKEN': 'the changes of one entry reach the hook in order',
   'TOLD-TOO-SOON': 'a lost machine takes back no number, no mail and no answer'
 } as const
 
@@ -36,6 +39,8 @@ export const firstSeedWithTeams = 1001
 export const firstSeedWithRules = 10_000_001
 /** From here on, the app is one machine with a backup stream. Every third day has rules. */
 export const firstSeedWithStream = 20_000_001
+/** From here on, the orders have a history and a hook. Even days have a stream, odd ones three servers. */
+export const firstSeedWithHooks = 30_000_001
 
 export type DayCheck = keyof typeof dayChecks
 
@@ -49,6 +54,7 @@ export class Scene {
   readonly hasTeams: boolean
   readonly hasRules: boolean
   readonly hasStream: boolean
+  readonly hasHooks: boolean
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
   /** How often each kind of work, each fault and each excuse happened. */
@@ -63,8 +69,9 @@ export class Scene {
   constructor(seed: number, tracesMessages: boolean) {
     const random = (this.random = prng(`day ${seed}`))
     this.hasTeams = seed >= firstSeedWithTeams
-    this.hasStream = seed >= firstSeedWithStream
-    this.hasRules = this.hasStream ? seed % 3 === 0 : seed >= firstSeedWithRules
+    this.hasHooks = seed >= firstSeedWithHooks
+    this.hasStream = this.hasHooks ? seed % 2 === 0 : seed >= firstSeedWithStream
+    this.hasRules = this.hasStream && !this.hasHooks ? seed % 3 === 0 : seed >= firstSeedWithRules
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
     this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
     this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()

@@ -26,6 +26,8 @@ export interface PlantedBug {
   readonly stream?: boolean
   /** True if only a day with the rules of a model finds it. */
   readonly model?: boolean
+  /** True if only a day with a history and a hook finds it. */
+  readonly hooks?: boolean
   /** True for a bug that the runs with rules find (`test/simulated/rules`). */
   readonly rules?: boolean
   /** The only faults of its runs, if few seeds draw them. The day always draws its own. */

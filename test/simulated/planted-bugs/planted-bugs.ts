@@ -14,6 +14,7 @@ import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
+import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
@@ -32,6 +33,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...restoreBugs,
   ...teamBugs,
   ...modelBugs,
+  ...hookBugs,
   ...editBugs,
   ...excuseBugs,
   ...presenceBugs,

@@ -20,7 +20,12 @@ import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { firstSeedWithRules, firstSeedWithStream, firstSeedWithTeams } from '../day/scene.ts'
+import {
+  firstSeedWithHooks,
+  firstSeedWithRules,
+  firstSeedWithStream,
+  firstSeedWithTeams
+} from '../day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
@@ -147,14 +152,13 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
     )
     return isFound
   }
-  const first =
-    bug.stream === true
-      ? firstSeedWithStream
-      : bug.model === true
-        ? firstSeedWithRules
-        : bug.teams === true
-          ? firstSeedWithTeams
-          : 1
+  const days = [
+    [bug.hooks, firstSeedWithHooks],
+    [bug.stream, firstSeedWithStream],
+    [bug.model, firstSeedWithRules],
+    [bug.teams, firstSeedWithTeams]
+  ] as const
+  const first = days.find(([isNeeded]) => isNeeded)?.[1] ?? 1
   const skipped = values.at === undefined ? first - 1 : 0
   const tried = [...new Set([...seedsFor(bug), ...range.map(seed => seed + skipped)])]
   const caught = await seedThatFinds(planting, bug, tried, control)

@@ -8,6 +8,7 @@ import { collectionsOf } from '../../../../src/entry/teams.ts'
 import { checkWrites } from '../../../../src/store/operations/write-check.ts'
 import type { World } from '../device.ts'
 import { faults, type Fault } from '../faults.ts'
+import { noteOrders } from '../hooks/after-writes.ts'
 import { roles } from '../teams/model.ts'
 import { blankOrder, firstOrders, fixedId, isScrap, models, team, type Version } from './model.ts'
 
@@ -20,7 +21,12 @@ function giveModel({ scene }: World, server: PeerId, version: Version): void {
     scene.found('BROKE', `the check of a write: ${String(error)}`)
   )
   const give = (): void =>
-    void host.run?.call(async peer => checkWrites(peer, judge)).catch(() => {})
+    void host.run
+      ?.call(async peer => {
+        checkWrites(peer, judge)
+        if (scene.hasHooks) noteOrders(peer)
+      })
+      .catch(() => {})
   // The one machine gets the model at each start with its teams.
   if (!scene.hasStream) host.onStart = give
   give()

@@ -1,0 +1,32 @@
+/** Planted bugs for the checks of histories and hooks in the day in the life. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const bugs: readonly PlantedBug[] = [
+  {
+    name: 'note-stored-after-its-write',
+    breaks: 'a crash or a lost machine parts a write from its note',
+    file: 'protocol/requests/put-coordinator.ts',
+    find: 'return coordination.startBeside(beside)',
+    replace:
+      "return { kind: 'write', batch: [], done: () => void (beside && coordination.start(unchecked)) }",
+    check: 'NO-LINE'
+  },
+  {
+    name: 'note-deleted-before-its-call',
+    breaks: 'a hook that fails or crashes is not called again',
+    file: 'bindings/jobs/worker.ts',
+    find: 'await this.#changes.callHook(',
+    replace: 'await this.#finish(item, read); await this.#changes.callHook(',
+    check: 'NO-CALL'
+  },
+  {
+    name: 'hook-takes-the-latest-change',
+    breaks: 'the changes of one entry reach its hook out of order',
+    file: 'bindings/jobs/worker.ts',
+    find: 'const item = firstOf(lane.items)',
+    replace: "const item = [...lane.items].at(-1) ?? ''",
+    check: 'CALL-OVERTAKEN'
+  }
+]
+
+export const hookBugs: readonly PlantedBug[] = bugs.map(bug => ({ ...bug, day: true, hooks: true }))
