@@ -39,6 +39,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/day/run.ts',
     shows: 'writes, text, actions and files of one device have one order, state and sign-out'
   },
+  hooks: {
+    script: 'hooks/run.ts',
+    shows: 'a webhook that was down gets each change, across a kill -9; and what an import costs'
+  },
   'full-disk': {
     script: 'full-disk/run.ts',
     shows: 'users log in, read and delete on a disk without a free byte; needs root'

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { StoreError } from '../../core/errors.ts'
 import { valueBytesMax } from '../../core/limits.ts'
+import { writingAs } from '../../support/write-author.ts'
 import { operatorOf } from '../access/actions-operator.ts'
 import type { BrowseAnswer } from '../demo/pass.ts'
 import { addEntry, deleteEntry, editEntry, openEntry } from './entries.ts'
@@ -75,8 +76,8 @@ function readingsOf(parts: ConsoleParts): Routes<Readings> {
 
 /** A change goes on when its page is closed, so it takes no signal. */
 function changesOf(parts: ConsoleParts): Routes<Changes> {
-  const told = async <Result>(change: Change, writing: Promise<Result>): Promise<Result> => {
-    const result = await writing
+  const told = async <Result>(change: Change, write: () => Promise<Result>): Promise<Result> => {
+    const result = await writingAs({ via: 'console' }, write)
     parts.onChange(change)
     return result
   }
@@ -86,22 +87,22 @@ function changesOf(parts: ConsoleParts): Routes<Changes> {
   }
   const order = (event: 'retry' | 'abandon') => async (question: Fields) => {
     const [id, user] = [question.text('id'), question.text('user')]
-    await told({ event, user, id }, (await operatorOf(parts.access))[event](id, user))
+    await told({ event, user, id }, async () => (await operatorOf(parts.access))[event](id, user))
     return { remark: undefined }
   }
   return {
     add: question => {
       const [list, id, value] = [question.text('list'), question.text('id'), question.json('value')]
-      return told({ event: 'add', list, id }, addEntry(parts, { list, id, value }))
+      return told({ event: 'add', list, id }, () => addEntry(parts, { list, id, value }))
     },
     edit: question => {
       const key = question.bytes('key')
       const values = { before: question.json('before'), after: question.json('after') }
-      return told(at('edit', key), editEntry(parts, key, values))
+      return told(at('edit', key), () => editEntry(parts, key, values))
     },
     delete: question => {
       const key = question.bytes('key')
-      return told(at('delete', key), deleteEntry(parts, key, question.bytes('context')))
+      return told(at('delete', key), () => deleteEntry(parts, key, question.bytes('context')))
     },
     retry: order('retry'),
     abandon: order('abandon')

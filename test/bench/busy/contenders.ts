@@ -12,6 +12,7 @@ import {
   text
 } from '../../../src/entry/nodejs.ts'
 import { cluster, startEdges } from '../../setup/balanced-edges.ts'
+import { hookedApp } from '../../setup/hooked-app/app.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
 import { yClients } from '../rivals/y-websocket.ts'
 
@@ -56,6 +57,23 @@ async function dynamesh(folder: string, count: number): Promise<Contender> {
   }
 }
 
+/** The server is `startServer` with a model. The collection `noted` has a history and a hook. */
+async function app(folder: string, collection: 'plain' | 'noted'): Promise<Contender> {
+  const { pid, device, kill } = await hookedApp(folder)
+  return {
+    pids: [pid()],
+    connect: async (team, shows) => {
+      const { peer, [collection]: items } = await device(team)
+      items.live().subscribe(({ entries }) => entries.forEach(({ value }) => shows(value.title)))
+      return {
+        edit: (id, title) => items.update(id, () => ({ title, done: false, likes: 0 })),
+        close: () => peer.stop()
+      }
+    },
+    stop: kill
+  }
+}
+
 async function yWebsocket(folder: string): Promise<Contender> {
   const { Y, connect } = await yClients()
   const server = fork(new URL('y-websocket-process.ts', import.meta.url), [folder])
@@ -82,6 +100,8 @@ async function yWebsocket(folder: string): Promise<Contender> {
 export const contenders: Readonly<Record<string, (folder: string) => Promise<Contender>>> = {
   one: folder => dynamesh(folder, 1),
   three: folder => dynamesh(folder, 3),
+  'without-hooks': folder => app(folder, 'plain'),
+  'with-hooks': folder => app(folder, 'noted'),
   'y-websocket': yWebsocket
 }
 

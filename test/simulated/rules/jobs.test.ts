@@ -1,0 +1,122 @@
+/** Machines that each store and each run the back end share hooks and schedules, and lose one. */
+import { expect, test } from 'vitest'
+import { declaredIn } from '../../../src/bindings/jobs/declarations.ts'
+import { ChangeNoter } from '../../../src/bindings/jobs/noter.ts'
+import { Worker } from '../../../src/bindings/jobs/worker.ts'
+import { checkedRules } from '../../../src/bindings/teams/rules.ts'
+import type { PeerId } from '../../../src/core/identifiers.ts'
+import { number, type BackgroundOptions, type Peer } from '../../../src/entry/server.ts'
+import { collectionsOf, defineModel, historyOf } from '../../../src/entry/teams.ts'
+import { noteWrites } from '../../../src/store/operations/write-check.ts'
+import { pause } from '../../../src/support/surroundings.ts'
+import { Stage, type Process } from './stage.ts'
+
+const declared = defineModel({
+  collections: { meters: { of: number(), history: true } },
+  public: { meters: 'read' }
+})
+const metersOf = (peer: Peer) => collectionsOf(peer, declared).everyone.meters
+const ids = ['a', 'b', 'c', 'd', 'e', 'f']
+const minuteMs = 60_000
+
+async function machinesWith(
+  count: number,
+  optionsOf: (process: Process) => BackgroundOptions<typeof declared>
+) {
+  const stage = new Stage({ seed: 'jobs', partitions: 8 })
+  const model = checkedRules(declared).model ?? expect.unreachable()
+  const serve = (process: Process): Worker => {
+    const work = declaredIn(optionsOf(process), declared)
+    noteWrites(process.peer, new ChangeNoter(process.peer, model, new Set(work.hooks.keys())))
+    const nowMs = (): number => process.surroundings.wallMs()
+    return new Worker({
+      ...process,
+      ...work,
+      model,
+      nowMs,
+      counts: undefined,
+      app: {} as never,
+      onError() {}
+    })
+  }
+  const add = (): PeerId => stage.addBackEnd(serve, {})
+  const machines = Array.from({ length: count }, add)
+  await stage.cluster.comeUp()
+  return { cluster: stage.cluster, add, machine: (at: number) => machines[at % count] as PeerId }
+}
+
+test.each([3, 5])(
+  'of %i machines with wrong clocks one is lost, and each change is told in order',
+  async count => {
+    const told = new Map(ids.map(id => [id, [] as unknown[]]))
+    const { cluster, machine } = await machinesWith(count, ({ surroundings }) => ({
+      onChange: {
+        async meters({ id, after }) {
+          await pause(surroundings, 2000, new AbortController().signal)
+          if (told.get(id)?.at(-1) !== after) told.get(id)?.push(after)
+        }
+      }
+    }))
+    cluster.peer(machine(1)).clock.wallSkewMs += 20_000
+    const values = [0, 1, 2, 3, 4, 5]
+    for (const value of values)
+      await cluster.ask(machine(value), peer =>
+        Promise.all(ids.map(id => metersOf(peer).put(id, value)))
+      )
+    cluster.crash(machine(5))
+    await cluster.run(minuteMs)
+    for (const id of ids) {
+      const lines = await cluster.ask(machine(1), peer => historyOf(metersOf(peer), id).lines())
+      expect([told.get(id), lines.map(({ after }) => after).toReversed()]).toEqual([values, values])
+    }
+  }
+)
+
+test('a machine that comes begins no call that another is still making', async () => {
+  const begun: string[] = []
+  const { cluster, machine, add } = await machinesWith(1, ({ surroundings, name }) => ({
+    onChange: {
+      meters({ id, after }) {
+        begun.push(`${id}${after} ${name}`)
+        return pause(surroundings, 30_000, new AbortController().signal)
+      }
+    }
+  }))
+  for (const value of [1, 2])
+    await cluster.ask(machine(0), peer => Promise.all(ids.map(id => metersOf(peer).put(id, value))))
+  await cluster.runUntil(() => begun.length === ids.length, minuteMs)
+  for (let added = 0; added < 2; added++) add()
+  await cluster.run(2 * minuteMs)
+  expect(begun.map(call => call.slice(0, 2)).sort()).toEqual(
+    ids.flatMap(id => [`${id}1`, `${id}2`])
+  )
+  expect(new Set(begun.map(call => call.slice(2))).size).toBeGreaterThan(1)
+})
+
+test('each scheduled run happens once on three machines, and the last missed one is made up', async () => {
+  const runs: { readonly minute: number; readonly by: PeerId }[] = []
+  const { cluster, machine } = await machinesWith(3, ({ name }) => ({
+    jobs: {
+      tick: {
+        schedule: '* * * * *',
+        run: (_, { dueAt }) => runs.push({ minute: dueAt / minuteMs, by: name })
+      }
+    }
+  }))
+  const afterRun = async (count: number): Promise<PeerId> => {
+    await cluster.runUntil(() => runs.length >= count, 3 * minuteMs)
+    await cluster.run(5000)
+    return runs.at(-1)?.by as PeerId
+  }
+  const cutOff = await afterRun(1)
+  cluster.network.isolate(cutOff, true)
+  await afterRun(2)
+  cluster.network.reconnect(cutOff)
+  await afterRun(3)
+  for (const at of [0, 1, 2]) cluster.crash(machine(at))
+  await cluster.run(5 * minuteMs)
+  for (const at of [0, 1, 2]) cluster.start(machine(at))
+  cluster.crash(await afterRun(4))
+  await afterRun(5)
+  expect(runs.map(({ minute }) => minute - (runs[0]?.minute ?? 0))).toEqual([0, 1, 2, 7, 8])
+})
