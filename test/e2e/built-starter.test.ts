@@ -99,6 +99,9 @@ test('a stranger signs up by keyboard, and is shown by name', async () => {
   await ada.seesPhoto()
   await ada.sees('on the server')
   await ada.page.getByRole('link', { name: 'Ada <L>' }).waitFor()
+  await ada.task('Buy tea').getByText('History').click()
+  await ada.task('Buy tea').getByText('Ada <L> added it').waitFor()
+  await ada.task('Buy tea').getByText('History').click()
   await ada.isInstalled()
   expect(ada.complaints).toEqual([])
   expect(globSync('volume/*accounts*', { cwd: app })).toEqual([])
@@ -271,7 +274,7 @@ test('by keyboard alone, the focus is visible, and stays near what was added, de
   await keyboard.press('Enter')
   await ada.hasFocusOn(ada.task(title))
 
-  const comments = ada.task(title).locator('summary')
+  const comments = ada.task(title).locator('summary', { hasText: 'Comments' })
   await ada.tabTo(comments)
   await keyboard.press('Enter')
   await ada.tabTo(ada.task(title).getByLabel('New comment'))

@@ -37,7 +37,7 @@ export interface HistoryLine<Value = unknown> extends ChangeOrigin {
   readonly before: Partial<Value> | undefined
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
-  /** True if both are left out, because they are too large or no JSON, or the team has no space. */
+  /** True if both are left out, because they are too large or no JSON, or there is no space. */
   readonly lacksValues?: true
 }
 

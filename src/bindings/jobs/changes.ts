@@ -1,6 +1,6 @@
 /** What a back end does with the note on a change: it adds the line, and calls the hook. */
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { hookDepthMax } from '../../core/limits.ts'
 import { mergedValue } from '../../store/collections/write-effect.ts'
 import type { Lane } from '../../support/lanes.ts'
@@ -46,8 +46,15 @@ export class Changes {
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
     const change = await this.#changeIn(item, bytes)
     if (change?.keepMs !== undefined) {
-      const options = { keepMs: change.keepMs, hasSpace: this.#hasSpace(change.list) }
-      await addLine(this.#parts, { ...change, place: placeOf(item) }, options)
+      const [line, { keepMs }] = [{ ...change, place: placeOf(item) }, change]
+      try {
+        await addLine(this.#parts, line, { keepMs, hasSpace: this.#hasSpace(change.list) })
+      } catch (error) {
+        // A delete must make room on a full server.
+        if (change.after !== undefined || !isStoreError(error) || error.code !== 'ERR_QUOTA')
+          throw error
+        await addLine(this.#parts, line, { keepMs, hasSpace: false })
+      }
     }
     return change?.hasHook === true
   }

@@ -3,6 +3,7 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 import { actionTurnsMax } from '../../core/limits.ts'
 import type { ListChanges } from '../../store/api/changes.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import type { GetResult, RangeResult } from '../../store/api/requests.ts'
 import { jobSenderPrefix, pauseKey, stuckList } from '../../support/action-keys.ts'
 import { backedUp } from '../../support/backed-up.ts'
@@ -13,7 +14,7 @@ import { pause } from '../../support/surroundings.ts'
 import { followList } from '../actions/follow-list.ts'
 import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
-import { majorityOf } from '../agree/paxos.ts'
+import { majorityOf, type Majority } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
 import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
@@ -219,11 +220,11 @@ export class Worker {
     this.#backedUp.delete(item)
   }
 
-  /** The feed comes from one server, which may have missed an earlier note. A majority has not. */
+  /** The feed comes from one server, which may have missed an earlier note. */
   async #record({ name, items }: Lane): Promise<number | void> {
     const { peer, signal } = this.#parts
     const first = firstOf(items)
-    const options = { ...majorityOf(peer).read, ...page, to: `${first}!`, signal }
+    const options = { ...allOwnersOf(peer, first), ...page, to: `${first}!`, signal }
     let from: KeyPart | undefined = firstOf([first, this.#recorded.get(name) ?? `${name}:`])
     while (from !== undefined) {
       const read: RangeResult = await peer.range(queueOf(name), { ...options, from })
@@ -290,4 +291,17 @@ export class Worker {
     }
     return this.#pause.isPaused
   }
+}
+
+/** A coordinator that has crashed just after its commit is the only one that has the note. */
+function allOwnersOf(peer: Peer, item: string): Majority['read'] {
+  const [{ read }, { owners }] = [majorityOf(peer), peer.place(keyOf(item))]
+  if (owners.length <= read.r) return read
+  const up = peer
+    .members()
+    .filter(
+      ({ peerId, self, reachability }) =>
+        owners.includes(peerId) && (self || reachability === 'reachable')
+    )
+  return { ...read, r: Math.max(read.r, up.length) }
 }

@@ -236,10 +236,12 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       minted: write => {
         this.#write = write
         this.parts.inspector?.wrote(key, write.siblings)
-        // Notes leave first, so an owner that gets the write has them if this peer is lost.
         for (const note of notes())
           noted = noted.concat(coordinator.note(note, write.dot, request) ?? [])
-        if (!coordinator.hasDiskFailed) this.#replicate()
+        // Only the disk here takes a write and its notes as one, so they leave after it has. Notes
+        // leave first, so an owner that gets the write has them if this peer is lost.
+        const isNoted = this.#isNote || noted !== none
+        if (!isNoted && !coordinator.hasDiskFailed) this.#replicate()
         const own = acknowledgement(routing.self, this.id, key, ownHints)
         return noted === none ? own : [...noted.flatMap(({ then = none }) => then), ...own]
       },

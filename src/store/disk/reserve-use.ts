@@ -8,6 +8,7 @@ import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { actionsName, doneWorkPrefixes } from '../../support/action-keys.ts'
+import { isHistory } from '../../support/history-names.ts'
 import {
   accountRemovalMark,
   isKeyOfRights,
@@ -20,6 +21,8 @@ type Put = Extract<StorageOperation, { type: 'put' }>
 const [row, value, tombstone] = [prefixes.row[0], prefixes.value[0], prefixes.tombstone[0]]
 
 const shares = {
+  /** The line of a delete without its values. Until it is stored, a note keeps the deleted bytes. */
+  bareLine: 2 / 8,
   /** A user must be able to log in, to make room. */
   login: 3 / 8,
   /** What a running action has done, or the next back end would send its mail again. */
@@ -45,6 +48,10 @@ function shareOf(puts: readonly Put[]): number {
   if (keys.some(isKeyOfLogin))
     return has(tombstone) || puts.some(removesAccount) ? shares.rights : shares.login
   if (has(tombstone)) return shares.delete
+  if (keys.some(key => isHistory(ownNameOf(key))))
+    return puts.some(put => toMapKey(put.value).includes('"lacksValues":true}'))
+      ? shares.bareLine
+      : 0
   const names = keys.map(ownNameOf).filter(name => name.startsWith(`${actionsName}:`))
   if (names.length === 0) return 0
   if (puts.some(namesRemoval)) return shares.removal

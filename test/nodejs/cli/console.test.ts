@@ -8,9 +8,9 @@ import { pageServer } from '../../../src/cli/demo/page-server.ts'
 import { behindPass } from '../../../src/cli/demo/pass.ts'
 import { openedIn } from '../../../src/cli/model/earlier-models.ts'
 import { Model } from '../../../src/cli/model/model.ts'
-import { text as anyText } from '../../../src/entry/public.ts'
+import { number, record } from '../../../src/entry/public.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
-import { collectionsOf, defineModel, historyOf } from '../../../src/entry/teams.ts'
+import { defineModel, historyOf } from '../../../src/entry/teams.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import * as exports from '../../setup/console-model.ts'
@@ -167,4 +167,19 @@ test('nothing is written without the pass, or for another site or host name', as
   const answers = await Promise.all(strangers.map(headers => post('delete', body, headers)))
   expect(answers.map(({ status }) => status)).toEqual([401, 401, 403, 403, 403, 403, 403, 403])
   expect(await stored()).toEqual(paint)
+})
+
+test('a history says that the console has made a change', async () => {
+  const { peer, expenses, ask, open } = await openConsole()
+  const collections = { expenses: { of: record({ euros: number() }), history: true } }
+  serveTeams(peer, defineModel({ collections, public: { expenses: 'read' } }), {
+    renew: async () => {}
+  })
+  await ask('edit', {
+    key: (await open('paint')).key,
+    before: paint,
+    after: { ...paint, euros: 80 }
+  })
+  const line = await until(async () => (await historyOf(expenses, 'paint').lines())[0])
+  expect(line).toMatchObject({ via: 'console', before: { euros: 800 }, after: { euros: 80 } })
 })

@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest'
 import { sample } from '../../setup/sample.ts'
 import { runDay } from './day.ts'
-import { firstSeedWithRules, firstSeedWithStream, firstSeedWithTeams } from './scene.ts'
+import {
+  firstSeedWithHooks,
+  firstSeedWithRules,
+  firstSeedWithStream,
+  firstSeedWithTeams
+} from './scene.ts'
 
 test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
   'writes, text, actions and files have one order, one state and one sign-out: seed %i',
@@ -37,6 +42,15 @@ test.each(Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithS
     const { problems, counts } = await runDay(seed)
     expect(problems).toEqual([])
     expect(counts['stream: a machine is lost']).toBeGreaterThan(0)
+  }
+)
+
+test.each([firstSeedWithHooks, firstSeedWithHooks + 1])(
+  'each change that a server has taken has its line and its call: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['hooks checked: the line of an edit']).toBeGreaterThan(0)
   }
 )
 

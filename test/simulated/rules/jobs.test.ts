@@ -10,6 +10,7 @@ import { collectionsOf, defineModel, historyOf } from '../../../src/entry/teams.
 import { noteWrites } from '../../../src/store/operations/write-check.ts'
 import { pause } from '../../../src/support/surroundings.ts'
 import { Stage, type Process } from './stage.ts'
+import { limitOf } from './storage-limit.ts'
 
 const declared = defineModel({
   collections: { meters: { of: number(), history: true } },
@@ -119,4 +120,19 @@ test('each scheduled run happens once on three machines, and the last missed one
   cluster.crash(await afterRun(4))
   await afterRun(5)
   expect(runs.map(({ minute }) => minute - (runs[0]?.minute ?? 0))).toEqual([0, 1, 2, 7, 8])
+})
+
+test('on a full server, a delete gets a line without its values, and its call', async () => {
+  const told: unknown[] = []
+  const { cluster, machine } = await machinesWith(1, () => ({
+    onChange: { meters: ({ after }) => told.push(after) }
+  }))
+  await cluster.ask(machine(0), peer => metersOf(peer).put('a', 1))
+  await cluster.run(10_000)
+  const { storage } = cluster.peer(machine(0))
+  storage.limit = limitOf(storage, storage.status().bytes)
+  await cluster.ask(machine(0), peer => metersOf(peer).delete('a'))
+  await cluster.run(10_000)
+  const [line] = await cluster.ask(machine(0), peer => historyOf(metersOf(peer), 'a').lines())
+  expect([line, told]).toMatchObject([{ type: 'deleted', lacksValues: true }, [1, undefined]])
 })
