@@ -12,13 +12,14 @@ import { isStoreError } from '../../../../src/core/errors.ts'
 import { covers } from '../../../../src/core/versions/causal-context.ts'
 import type { Dot } from '../../../../src/core/versions/dot.ts'
 import { isWhole } from '../../../../src/core/versions/record-values.ts'
-import type { ChangedEntry, Peer } from '../../../../src/entry/server.ts'
+import type { ChangedEntry, CollectionOptions, Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
+import { mergedValue } from '../../../../src/store/collections/write-effect.ts'
 import { noteWrites } from '../../../../src/store/operations/write-check.ts'
 import { pause } from '../../../../src/support/surroundings.ts'
 import type { Process } from '../../rules/stage.ts'
-import { tokensIn, type Ledger } from '../ledger.ts'
+import type { Ledger } from '../ledger.ts'
 import { models, orderIdOf, team, type Order } from '../orders/model.ts'
 import type { Scene } from '../scene.ts'
 import type { Servers } from '../servers.ts'
@@ -30,6 +31,7 @@ const declared = defineModel({
   roles: { admin: { orders: 'write', members: 'manage' } }
 })
 const model = checkedRules(declared).model as CheckedModel
+const options = model.collections.get('orders')?.options as CollectionOptions<unknown>
 const webhookDown = new Error('The webhook is down.')
 
 const tokensOf = (order: Told['before']): readonly string[] => Object.keys(order?.marks ?? {})
@@ -63,8 +65,10 @@ export class AfterWrites {
     if (id === undefined || record === undefined || !isWhole(record)) return
     const taken = this.#taken.get(id) ?? new Map<string, Dot[]>()
     this.#taken.set(id, taken)
-    for (const { dot, value = new Uint8Array() } of record.siblings)
-      for (const token of tokensIn(value)) taken.set(token, [...(taken.get(token) ?? []), dot])
+    // The bytes of a put also have the tokens that it has removed.
+    for (const sibling of record.siblings)
+      for (const token of tokensOf(mergedValue(options, [sibling]) as Order | undefined))
+        taken.set(token, [...(taken.get(token) ?? []), sibling.dot])
   }
 
   async dayEnds(): Promise<void> {
