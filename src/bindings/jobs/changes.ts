@@ -46,7 +46,7 @@ export class Changes {
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
     const change = await this.#changeIn(item, bytes)
     if (change?.keepMs !== undefined) {
-      const [line, { keepMs }] = [{ ...change, place: placeOf(item) }, change]
+      const [line, keepMs] = [{ ...change, place: placeOf(item) }, change.keepMs]
       try {
         await addLine(this.#parts, line, { keepMs, hasSpace: this.#hasSpace(change.list) })
       } catch (error) {

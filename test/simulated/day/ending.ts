@@ -69,7 +69,7 @@ export async function endDay(world: World): Promise<void> {
   for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
   ledger.checkEnd(times, work => fateInTeam(world, work))
   if (scene.hasTeams) checkErased(world)
-  if (!scene.hasHooks) await spendEvening(world, backEnd.peer)
+  await spendEvening(world, backEnd.peer)
 }
 
 async function endTeams(world: World): Promise<void> {

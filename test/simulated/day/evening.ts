@@ -160,6 +160,7 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
 }
 
 export async function spendEvening(world: World, server: Peer): Promise<void> {
+  if (world.scene.hasHooks) return
   const { scene, devices } = world
   scene.note('', 'the evening begins')
   for (const page of devices.flatMap(({ pages }) => pages)) page.close('close')

@@ -65,10 +65,11 @@ export class AfterWrites {
     if (id === undefined || record === undefined || !isWhole(record)) return
     const taken = this.#taken.get(id) ?? new Map<string, Dot[]>()
     this.#taken.set(id, taken)
-    // The bytes of a put also have the tokens that it has removed.
+    // An edit changes nothing if it arrives after the put that has removed it.
+    const shown = tokensOf(mergedValue(options, record.siblings) as Order | undefined)
     for (const sibling of record.siblings)
       for (const token of tokensOf(mergedValue(options, [sibling]) as Order | undefined))
-        taken.set(token, [...(taken.get(token) ?? []), sibling.dot])
+        if (shown.includes(token)) taken.set(token, [...(taken.get(token) ?? []), sibling.dot])
   }
 
   async dayEnds(): Promise<void> {
@@ -131,7 +132,7 @@ export class AfterWrites {
       surroundings,
       model,
       counts: undefined,
-      app: { collections: collectionsOf(peer, declared) as never, teams: undefined },
+      app: { collections: collectionsOf(peer, declared), teams: undefined },
       nowMs: () => surroundings.wallMs(),
       onError: ({ error }) => {
         if (isOver() || error === webhookDown) return
