@@ -39,10 +39,13 @@ export async function addLine(
   const author = userOfId(id)
   const lineId = from + place + (author === undefined ? '' : endingOf(author))
   const range = { from, to: `${lineId}!`, reverse: true, limit: linesBefore }
-  const { entries } = await lines.entries({ ...read, ...range, signal })
+  const line = lineOf(change, hasSpace)
+  // A scan costs more than the write. With one server, only typing needs the lines before it.
+  const mustRead =
+    isTyped(hasSpace ? line : lineOf(change, true)) || peer.place([list, id]).owners.length > 1
+  const entries = mustRead ? (await lines.entries({ ...read, ...range, signal })).entries : []
   if (entries.some(({ value }) => has(value, change))) return
   const [previous] = entries
-  const line = lineOf(change, hasSpace)
   const expiresAt = keepMs === 0 ? Infinity : Math.ceil(surroundings.wallMs()) + keepMs
   const options = { ...write, expiresAt, signal }
   if (previous === undefined || !continues(previous.value, line))
@@ -95,12 +98,15 @@ function storable(line: StoredLine): StoredLine | undefined {
   }
 }
 
-/** "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it follows. */
 function continues(previous: StoredLine, next: StoredLine): boolean {
-  if (next.via !== 'page' || previous.source !== next.source || previous.user !== next.user)
-    return false
+  if (previous.source !== next.source || previous.user !== next.user) return false
   if (previous.type !== 'edited' || next.at - previous.at > pauseMsMax) return false
-  if (next.fields.length > 1 || !isSameValue(previous.after, next.before)) return false
+  return isSameValue(previous.after, next.before) && isTyped(next)
+}
+
+/** "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it follows. */
+function isTyped(next: StoredLine): boolean {
+  if (next.via !== 'page' || next.fields.length > 1) return false
   const [before, after] = [next.before, next.after].map((value): unknown =>
     next.fields[0] === undefined ? value : Reflect.get(Object(value), next.fields[0])
   )

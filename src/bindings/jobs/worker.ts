@@ -32,8 +32,9 @@ export type WorkerParts = Declared &
 type Found = Pick<GetResult, 'values' | 'context'>
 
 const lookMs = 1000
-/** Lines that are written at a time in one collection, and notes that are read at a time. */
-const linesAtOnce = 64
+const reportEveryMs = 5000
+/** Lines at a time in one collection. A user's read of a list waits behind their scans. */
+const linesAtOnce = 16
 const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
@@ -55,6 +56,7 @@ export class Worker {
   readonly #loaded = new Set<string>()
   readonly #counts = { done: 0, errors: 0 }
   #pause: { readonly askedMs: number; readonly isPaused: Promise<boolean> } | undefined
+  #reportedMs = -Infinity
   #stopped: Promise<void> | undefined
 
   constructor(given: WorkerParts) {
@@ -167,8 +169,11 @@ export class Worker {
         return lane.items.size > 0 ? run(lane) : 0
       },
       onError: error => {
-        if (!(error instanceof FailedCall))
-          this.#parts.failed({ stage: 'store', action: undefined, error })
+        // An outage fails all lanes alike.
+        const nowMs = surroundings.monotonicMs()
+        if (error instanceof FailedCall || nowMs - this.#reportedMs < reportEveryMs) return
+        this.#reportedMs = nowMs
+        this.#parts.failed({ stage: 'store', action: undefined, error })
       },
       onRunEnd: () => this.#shards.runEnded()
     })
@@ -220,20 +225,25 @@ export class Worker {
     this.#backedUp.delete(item)
   }
 
-  /** The feed comes from one server, which may have missed an earlier note. */
-  async #record({ name, items }: Lane): Promise<number | void> {
-    const { peer, signal } = this.#parts
+  async #record({ items }: Lane): Promise<number | void> {
     const first = firstOf(items)
-    const options = { ...allOwnersOf(peer, first), ...page, to: `${first}!`, signal }
+    const { owners } = this.#parts.peer.place(keyOf(first))
+    if (owners.length > 1) await this.#recordUpTo(first, owners)
+    if (!items.has(first)) return undefined
+    const read = await this.#read(first)
+    return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
+  }
+
+  /** The feed comes from one server, which may have missed an earlier note. */
+  async #recordUpTo(first: string, owners: readonly string[]): Promise<void> {
+    const [{ peer, signal }, name] = [this.#parts, laneOf(first)]
+    const options = { ...allThatAreUp(peer, owners), ...page, to: `${first}!`, signal }
     let from: KeyPart | undefined = firstOf([first, this.#recorded.get(name) ?? `${name}:`])
     while (from !== undefined) {
       const read: RangeResult = await peer.range(queueOf(name), { ...options, from })
       for (const entry of read.entries) await this.#recordOne(entry.itemText ?? '', entry)
       from = read.next
     }
-    if (!items.has(first)) return undefined
-    const read = await this.#read(first)
-    return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
   }
 
   async #recordOne(item: string, found: Found): Promise<void> {
@@ -294,9 +304,8 @@ export class Worker {
 }
 
 /** A coordinator that has crashed just after its commit is the only one that has the note. */
-function allOwnersOf(peer: Peer, item: string): Majority['read'] {
-  const [{ read }, { owners }] = [majorityOf(peer), peer.place(keyOf(item))]
-  if (owners.length <= read.r) return read
+function allThatAreUp(peer: Peer, owners: readonly string[]): Majority['read'] {
+  const { read } = majorityOf(peer)
   const up = peer
     .members()
     .filter(
