@@ -3,12 +3,11 @@ import type { PlantedBug } from './planted-bug.ts'
 
 const bugs: readonly PlantedBug[] = [
   {
-    name: 'note-stored-after-its-write',
+    name: 'note-only-in-memory',
     breaks: 'a crash or a lost machine parts a write from its note',
     file: 'protocol/requests/put-coordinator.ts',
-    find: 'return coordination.startBeside(beside)',
-    replace:
-      "return { kind: 'write', batch: [], done: () => void (beside && coordination.start(unchecked)) }",
+    find: '({ batch }) => batch)',
+    replace: '({ batch }) => batch.slice(0, 0))',
     check: 'NO-LINE'
   },
   {
