@@ -10,3 +10,4 @@ export {
   type AccountsServer
 } from '../bindings/accounts/adapter.ts'
 export { submitForm, type FormAnswer, type FormAuth } from '../bindings/accounts/forms.ts'
+export { strictPasswords } from '../bindings/accounts/strict-passwords.ts'

@@ -33,6 +33,7 @@ const mesh = await startServer({
   cluster: 'bench',
   data: join(folder, 'data'),
   startAnew: true,
+  peer: { timeoutMs: 60_000 },
   login: () => undefined
 })
 const sqlite = new DatabaseSync(join(folder, 'accounts.db'))

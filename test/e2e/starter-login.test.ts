@@ -29,7 +29,7 @@ let ada: TaskWindow
 let ben: TaskWindow
 
 const refusal = (responseCode: number) =>
-  Object.assign(new Error(`No ${++refusals}`), { responseCode })
+  Object.assign(new Error(`${String(responseCode)[0]}.1.1 No ${++refusals}`), { responseCode })
 const smtp = new SMTPServer({
   disabledCommands: ['STARTTLS'],
   disableReverseLookup: true,
@@ -71,7 +71,6 @@ async function linkIn(to: string, subject: string) {
 }
 
 async function logIn(window: TaskWindow, email: string, password: string) {
-  await window.page.getByRole('link', { name: 'Log in' }).click()
   await window.enter(email, password)
   await window.sees('on the server')
   return window
@@ -105,12 +104,12 @@ test('the founder signs up, and gets in once she has confirmed her address', asy
   ada = await visit('/signup')
   await ada.enter(adas, 'green tea', 'Ada')
   await ada.sees('We have sent you a mail')
-  await linkIn(adas, 'Confirm')
+  const scanner = await visit(await linkIn(adas, 'Confirm'))
+  await scanner.enter(adas, 'not her password')
   await ada.page.goto(`${url}/login`)
   await ada.enter(adas, 'green tea')
   await ada.sees('Confirm your address first')
   await ada.page.goto(await linkIn(adas, 'Confirm'))
-  await ada.sees('Your address is confirmed')
   await logIn(ada, adas, 'green tea')
   await ada.add('Buy tea')
 })
@@ -163,6 +162,7 @@ test('a reset outlasts a busy mail server and a crash, works once, and ends the 
   await ada.page.waitForURL('**/login')
   await ada.enter(adas, 'green tea')
   await ada.sees('Invalid email or password')
+  await phone.page.getByRole('link', { name: 'Log in' }).click()
   ada = await logIn(phone, adas, 'mint tea')
   await ada.task('Buy tea').waitFor()
   for (const secret of [...links, 'p@ss', 'p%40ss'])
@@ -170,7 +170,7 @@ test('a reset outlasts a busy mail server and a crash, works once, and ends the 
 })
 
 test('a user ends his other logins', async () => {
-  const laptop = await logIn(await visit('/signup'), bens, 'black tea')
+  const laptop = await logIn(await visit('/login'), bens, 'black tea')
   await ben.page.getByText('Your account').click()
   await ben.button('End my other logins').click()
   await ben.sees('Your other logins have ended')

@@ -7,6 +7,7 @@ import type { Index, Reference, Schema, Table } from './schema.ts'
 const searched: Readonly<Record<string, readonly string[]>> = {
   account: ['accountId'],
   deviceCode: ['deviceCode', 'userCode'],
+  verification: ['value'],
   walletAddress: ['address']
 }
 

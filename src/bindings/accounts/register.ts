@@ -4,7 +4,6 @@
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
-import { agreeCallsMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { accountRemovalMark } from '../../support/removal-keys.ts'
@@ -14,6 +13,7 @@ import { compare, includes, type Ballot } from '../agree/ballots.ts'
 import { authorOf, empty, majorityOf, merged, Paxos, stateIn, type State } from '../agree/paxos.ts'
 import type { Row } from './schema.ts'
 import type { Item, Key, Store } from './store.ts'
+import { inTurn } from './turns.ts'
 
 export interface Stored {
   readonly format: 1
@@ -32,9 +32,14 @@ export interface Changed {
 /** It runs in each round, after the promise. Returning its argument changes nothing. */
 type Change = (old: Stored | undefined) => Promise<Stored | undefined> | Stored | undefined
 
+/**
+ * A key without a row is `undefined` if it has never had one. It is `removing` while the remover may
+ * not know yet that it has succeeded, and `removed` from then on.
+ */
+type Value = Stored | 'removing' | 'removed' | undefined
+
 interface RowState extends State {
-  /** `null` after a removal whose proposer may not know yet that it has succeeded. */
-  readonly value?: Stored | null | undefined
+  readonly value?: Value
   readonly isAgreed?: boolean
 }
 
@@ -47,18 +52,13 @@ interface Reading {
 
 /** Only a crash or a race leaves ballots without a row. They outlast a server's outage. */
 const ballotsKeptMs = 7 * 24 * 3_600_000
-/** The first 24 digits of a request id are the caller's, and a delete has its ballot there. */
-const digits = { round: 8, ballot: 24, id: 32 }
+/**
+ * The first 24 digits of a request id are the caller's. A delete has there whether the key has had a
+ * row, and the round and the tie-breaker of its ballot.
+ */
+const formOfDelete = /^(.)(.{7})(.{16})/
 
 const looks = { most: 10, firstMs: 10, longestMs: 500 }
-
-interface Line {
-  last: Promise<unknown>
-  length: number
-}
-
-/** The changes of one key in one process take turns, since they would only outbid each other. */
-const linesByPeer = new WeakMap<object, Map<string, Line>>()
 
 export class Register {
   readonly #store: Store
@@ -75,14 +75,14 @@ export class Register {
   /** The agreed row. `item` is the key as a majority has just given it in a range. */
   async read(item?: Item): Promise<Stored | undefined> {
     const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
-    if (state.isAgreed === true && !hasRemains) return state.value ?? undefined
+    if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
     return this.#inTurn(() => this.fence())
   }
 
   /** Reads the row, and makes every change that is under way either count now, or begin again. */
   async fence(): Promise<Stored | undefined> {
     const { state, hasRemains } = await this.#read()
-    if (isQuiet(state) && !hasRemains) return state.value ?? undefined
+    if (isQuiet(state) && !hasRemains) return rowIn(state.value)
     // It waits for no turn, because two changes may fence each other. So it is an author of its own.
     return (await this.#propose({}, old => old)).after
   }
@@ -95,7 +95,7 @@ export class Register {
   }
 
   change(change: Change): Promise<Changed> {
-    return this.#inTurn(() => this.#propose(linesOf(this.#store), change))
+    return this.#inTurn(() => this.#propose(this.#store.peer, change))
   }
 
   async #propose(author: object, change: Change): Promise<Changed> {
@@ -103,7 +103,7 @@ export class Register {
     const proposals: (Changed & { readonly ballot: Ballot })[] = []
     let last!: Reading
     let changed!: Changed
-    const paxos = new Paxos<Stored | null>(
+    const paxos = new Paxos<Value>(
       { surroundings, signal: new AbortController().signal },
       {
         read: async () => (last = await this.#read()),
@@ -112,17 +112,20 @@ export class Register {
       }
     )
     const value = await paxos.propose(async (old, { ballot, lineage }) => {
-      // A deleted key has no lineage. But only its remover deletes it, so this call was not that.
-      const taken = old
+      const before = rowIn(old)
+      // A delete has no lineage. But only the remover deletes, so a removal or an update that finds
+      // one has lost. An insert cannot tell whether it was its own row that has been removed.
+      const mayBeOwn = before ?? (old !== undefined && proposals.some(own => !own.before))
+      const taken = mayBeOwn
         ? takenOf(proposals, lineage)
         : proposals.find(own => includes(lineage, own.ballot) === true)
-      changed = taken ?? { before: old ?? undefined, after: await change(old ?? undefined) }
+      changed = taken ?? { before, after: await change(before) }
       if (changed.after === changed.before) return old
       proposals.push({ ...changed, ballot })
-      return taken === undefined ? (changed.after ?? null) : old
+      return taken === undefined ? (changed.after ?? 'removing') : old
     })
     const isRemover = changed.before !== undefined && changed.after === undefined
-    const isGone = value === undefined || (value === null && isRemover)
+    const isGone = value === 'removing' ? isRemover : rowIn(value) === undefined
     // The change has taken effect. If this fails, the next reader marks the state.
     await (isGone ? this.#delete(last) : this.#mark(last)).catch(() => undefined)
     return changed
@@ -136,15 +139,16 @@ export class Register {
   async #delete({ state, context }: Reading): Promise<void> {
     const { peer } = this.#store
     const [round, tieBreaker] = state.accepted
-    const ballot = round.toString(16).padStart(digits.round, '0') + tieBreaker
-    const requestId = ballot.padEnd(digits.id, '0')
+    const hadRow = Number(state.value !== undefined)
+    const requestId = `${hadRow}${round.toString(16).padStart(7, '0')}${tieBreaker}`.padEnd(32, '0')
     await peer.delete(this.#key, context, { ...majorityOf(peer).write, requestId })
   }
 
   #write(state: RowState, context: Context | null): Promise<{ readonly siblings: number }> {
     const { peer, surroundings } = this.#store
-    const expiresAt = state.value
-      ? (state.value.expiresAtMs ?? Infinity)
+    const stored = rowIn(state.value)
+    const expiresAt = stored
+      ? (stored.expiresAtMs ?? Infinity)
       : Math.ceil(surroundings.wallMs()) + ballotsKeptMs
     const text = JSON.stringify(state) + (this.#isRemoval ? accountRemovalMark : '')
     return peer.put(this.#key, context, text, { ...majorityOf(peer).write, expiresAt })
@@ -155,32 +159,16 @@ export class Register {
     return readingOf(await peer.get(this.#key, majorityOf(peer).read))
   }
 
-  async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const [lines, name] = [linesOf(this.#store), JSON.stringify(this.#key)]
-    const line = lines.get(name) ?? { last: Promise.resolve(), length: 0 }
-    if (line.length >= agreeCallsMax)
-      throw new StoreError(
-        'ERR_OVERLOADED',
-        `${agreeCallsMax} changes wait for this row already. Try again in a moment.`
-      )
-    const working = line.last.then(work, work)
-    lines.set(name, Object.assign(line, { last: working, length: line.length + 1 }))
-    try {
-      return await working
-    } finally {
-      if (--line.length === 0) lines.delete(name)
-    }
+  /** Changes of one key in one process would only outbid each other. */
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    return inTurn(this.#store.peer, JSON.stringify(this.#key), work)
   }
 }
 
+const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ? value : undefined)
+
 const isQuiet = ({ isAgreed, promised, accepted }: RowState): boolean =>
   isAgreed === true && compare(promised, accepted) === 0
-
-function linesOf({ peer }: Store): Map<string, Line> {
-  const lines = linesByPeer.get(peer) ?? new Map<string, Line>()
-  linesByPeer.set(peer, lines)
-  return lines
-}
 
 function readingOf({ siblings, context }: Omit<Item, 'itemText'>): Reading {
   const states: readonly RowState[] = [
@@ -192,18 +180,26 @@ function readingOf({ siblings, context }: Omit<Item, 'itemText'>): Reading {
     ({ isAgreed, accepted }) => isAgreed === true && compare(accepted, highest.accepted) === 0
   )
   const state = { ...(agreed ?? highest), promised: highest.promised }
-  if (state.value && (state.value.format as number) !== 1)
+  const stored = rowIn(state.value)
+  if (stored && (stored.format as number) !== 1)
     throw new StoreError(
       'ERR_STORE_VERSION',
       'A later release has written this account. Upgrade dynamesh.'
     )
-  return { state, context, hasRemains: !state.value && states.some(({ value }) => value) }
+  return { state, context, hasRemains: !stored && states.some(({ value }) => rowIn(value)) }
 }
 
 function stateOf({ value, expiresAt, requestId }: SiblingInfo): readonly RowState[] {
   if (value !== undefined) return [stateIn(value) as RowState]
   if (expiresAt !== undefined) return []
-  const round = Number.parseInt(requestId.slice(0, digits.round), 16)
-  const ballot: Ballot = [round, requestId.slice(digits.round, digits.ballot)]
-  return [{ promised: ballot, accepted: ballot, isAgreed: true }]
+  const [, hadRow, round = '', tieBreaker = ''] = formOfDelete.exec(requestId) ?? []
+  const ballot: Ballot = [Number.parseInt(round, 16), tieBreaker]
+  return [
+    {
+      promised: ballot,
+      accepted: ballot,
+      isAgreed: true,
+      value: hadRow === '0' ? undefined : 'removed'
+    }
+  ]
 }

@@ -14,6 +14,7 @@ import type {
 } from '../../store/api/requests.ts'
 import type { Surroundings } from '../../support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { inTurn } from './turns.ts'
 
 export type Key = readonly [list: string, item: string]
 export type Item = Pick<RangeEntry, 'itemText' | 'siblings' | 'context'>
@@ -37,6 +38,8 @@ export interface Store {
 }
 
 export const defaultName = 'main'
+/** After a deploy, all tabs show their logins at once. A server would refuse that many ranges. */
+const rangesAtOnce = 16
 
 export function checkedName(name: string): string {
   if (/^[\w-]{1,40}$/.test(name)) return name
@@ -50,12 +53,18 @@ export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
   accountsPrefix + [name, ...parts].join(':')
 
 /** The items of a list, or those that begin with `group` and a slash, as a majority has them. */
-export async function* itemsOf({ peer }: Store, list: string, group?: string): AsyncIterable<Item> {
+export async function* itemsOf(
+  { peer, surroundings }: Store,
+  list: string,
+  group?: string
+): AsyncIterable<Item> {
+  const [line = 0] = surroundings.randomBytes(1)
   // The digit 0 follows the slash.
   const to = group && `${group}0`
   let from: string | Uint8Array | undefined = group && `${group}/`
   do {
-    const page = await peer.range(list, { ...majorityOf(peer).read, from, to, limit: 500 })
+    const options: RangeOptions = { ...majorityOf(peer).read, from, to, limit: 500 }
+    const page = await inTurn(peer, `range ${line % rangesAtOnce}`, () => peer.range(list, options))
     yield* page.entries
     from = page.next
   } while (from !== undefined)

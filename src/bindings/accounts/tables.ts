@@ -70,6 +70,8 @@ export class Tables {
     const stored = { ...this.#stored(table, row), needsUser }
     const { before } = await this.#write(table, row.id, purpose, old => old ?? stored)
     if (before !== undefined) throw takenError(table, ['id'])
+    if (needsUser === undefined && stored.expiresAtMs === undefined)
+      await this.#mustHaveParents(table, row)
   }
 
   /** Adds a user and her first way to log in, such as a password. Readers see both or neither. */
@@ -219,6 +221,19 @@ export class Tables {
     }
   }
 
+  /** It looks after the write, so either it sees that the user is deleted, or that deletion sees the row. */
+  async #mustHaveParents(table: string, row: Row): Promise<void> {
+    for (const { field, to } of this.#schema.get(table)?.references ?? []) {
+      const value = row[field] ?? null
+      if (value === null || (await this.first(to.table, [{ field: to.field, value }]))) continue
+      await this.remove(table, row.id, [])
+      throw new StoreError(
+        'ERR_NOT_FOUND',
+        `The ${field} of this row of ${table} names no ${to.table}. It may have been deleted.`
+      )
+    }
+  }
+
   /** It may be repeated, and is right whether the change of the note has taken effect or not. */
   async #finish({ table, id, entries, referred }: Note): Promise<void> {
     await this.#indexesOf(table).tidy(this.#register(table, id, 'removal'), entries)
@@ -276,5 +291,10 @@ const takenError = (table: string, fields: readonly string[]): StoreError =>
   new StoreError(
     'ERR_CONFLICT',
     `Another row of ${table} has this ${fields.join(' and ')} already, which must be unique.`,
-    { outcome: 'none', details: { table, taken: fields.join(',') } }
+    // Better Auth looks for these words, and then tries another way.
+    {
+      outcome: 'none',
+      cause: new Error('unique constraint'),
+      details: { table, taken: fields.join(',') }
+    }
   )

@@ -237,3 +237,14 @@ test("a secret follows from the app's key and its purpose", async () => {
   expect([mesh.secretFor('links'), other.mesh.secretFor('accounts')]).not.toContain(secret)
   expect((await errorOf(() => dynameshAdapter(mesh, { name: 'a:b' }))).code).toBe('ERR_OPTIONS')
 })
+
+test('500 look-ups at once all succeed, as when the tabs come back after a deploy', async () => {
+  const { mesh, signUp } = await app()
+  const id = await signUp('ada')
+  const { internalAdapter } = await authOn(mesh).$context
+  const found = Array.from(
+    { length: 500 },
+    async () => (await internalAdapter.findUserByEmail('ada@tasks.example'))?.user.id
+  )
+  expect(new Set(await Promise.all(found))).toEqual(new Set([id]))
+})

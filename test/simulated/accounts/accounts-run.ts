@@ -83,6 +83,10 @@ export async function runAccounts(seed: number) {
   }
   async function issue(tables: Tables) {
     const id = `token${ids++}`
+    // A mailed code is stored anew after a typo, so its owner may use it before this call has ended.
+    if (random.below(3) === 0)
+      for (const delayMs of [200, 400, 800])
+        cluster.time.after(delayMs, () => race(other => use(other, id)))
     await tables.insert('token', { id, secret: id })
     issued.push(id)
   }

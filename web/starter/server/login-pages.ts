@@ -1,7 +1,7 @@
 /** The forms of the login. They need no script. */
 import type { Auth } from 'better-auth'
 import { submitForm } from 'dynamesh/better-auth'
-import { Router, urlencoded } from 'express'
+import { Router, urlencoded, type Request } from 'express'
 import { sampleLinks } from './sample-login.ts'
 import { isDevelopment, origin } from './settings.ts'
 
@@ -27,7 +27,7 @@ const forms: Record<string, Form> = {
     title: 'Sign up',
     fields: ['email', 'password', 'name'],
     route: '/sign-up/email',
-    done: 'We have sent you a mail. Open its link to confirm your address.'
+    done: 'We have sent you a mail. Open its link to go on.'
   },
   '/forgot-password': {
     title: 'Reset your password',
@@ -45,7 +45,7 @@ const forms: Record<string, Form> = {
 
 /** Where Better Auth's own words would not tell the user what to do. */
 const problems: Record<string, string> = {
-  EMAIL_NOT_VERIFIED: 'Confirm your address first. We have sent you a new link.',
+  VALIDATION_ERROR: 'Fill in all fields, and check the address.',
   INVALID_TOKEN: 'This link has expired, or has been used. Ask for a new one.',
   INVALID_ORIGIN: `Open this app at ${origin}, or set APP_URL to its address.`,
   RESET_PASSWORD_DISABLED: 'This app sends no mail yet. Ask its owner to set SMTP_URL.'
@@ -88,29 +88,38 @@ function formPage({ title, fields }: Form, typed: Record<string, unknown> = {}, 
   )
 }
 
+/**
+ * Confirming takes the mail's link and the password. Otherwise Eve could sign up with Ada's address,
+ * and Ada's mail scanner would confirm that by opening the link.
+ */
+async function confirm(auth: Auth, headers: Request['headers'], fields: Record<string, unknown>) {
+  const isConfirmed = await auth.api
+    .verifyEmail({ query: { token: String(fields['token']) } })
+    .then(
+      () => true,
+      () => false
+    )
+  if (isConfirmed) return submitForm(auth, '/sign-in/email', headers, fields)
+  const answer = await submitForm(auth, '/send-verification-email', headers, fields)
+  return {
+    ...answer,
+    problem: answer.problem ?? 'Confirm your address first. We have sent you a new link.'
+  }
+}
+
 export function loginPages(auth: Auth) {
-  const routes = Router().get('/confirmed', ({ query }, response) => {
-    const text = query['error']
-      ? 'This link has expired. Log in to get a new one.'
-      : 'Your address is confirmed.'
-    response.send(page('Your address', `<p>${text}</p>`))
-  })
+  const routes = Router()
   for (const [path, form] of Object.entries(forms))
     routes
       .route(path)
       .get((_request, response) => void response.send(formPage(form)))
       .post(urlencoded(), async ({ headers, query, body }, response) => {
         const typed = (body ?? {}) as Record<string, unknown>
-        const {
-          status,
-          problem,
-          code = '',
-          cookies
-        } = await submitForm(auth, form.route, headers, {
-          ...Object.fromEntries(form.fields.map(name => [name, typed[name]])),
-          token: query['token'],
-          callbackURL: '/confirmed'
-        })
+        const fields = Object.fromEntries(form.fields.map(name => [name, typed[name]]))
+        fields['token'] = query['token']
+        let answer = await submitForm(auth, form.route, headers, fields)
+        if (answer.code === 'EMAIL_NOT_VERIFIED') answer = await confirm(auth, headers, fields)
+        const { status, problem, code = '', cookies } = answer
         if (problem) response.status(status).send(formPage(form, typed, problems[code] ?? problem))
         else if (cookies.length > 0) response.append('set-cookie', cookies).redirect(303, '/')
         else response.send(page(form.title, `<p>${form.done}</p>`))

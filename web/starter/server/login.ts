@@ -1,9 +1,9 @@
 /** Accounts with passwords, by Better Auth. They are in the store, so a backup has them. */
-import { betterAuth, type BetterAuthOptions } from 'better-auth'
+import { betterAuth, type BetterAuthOptions, type GenericEndpointContext } from 'better-auth'
 import { APIError, createAuthMiddleware } from 'better-auth/api'
 import { toNodeHandler } from 'better-auth/node'
 import { isStoreError } from 'dynamesh'
-import { dynameshAdapter } from 'dynamesh/better-auth'
+import { dynameshAdapter, strictPasswords } from 'dynamesh/better-auth'
 import { collectionsOf } from 'dynamesh/teams'
 import { Router, text } from 'express'
 import { model, nameLengthMax } from '../model.ts'
@@ -35,15 +35,22 @@ export async function openLogin(mesh: Mesh) {
           ),
         // Only the owner of an address learns why its sign-up has made no account.
         onExistingUserSignUp: ({ user }) =>
-          mail(user, 'You have an account', `Log in, or go to ${origin}/forgot-password`)
+          mail(
+            user,
+            'You have an account',
+            `Log in, or choose a password at ${origin}/forgot-password`
+          )
       })
     },
     ...(hasMail && {
       emailVerification: {
         sendOnSignUp: true,
-        sendOnSignIn: true,
-        sendVerificationEmail: ({ user, url }) =>
-          mail(user, 'Confirm your address', `If it was you who signed up, open ${url}`)
+        sendVerificationEmail: ({ user, token }) =>
+          mail(
+            user,
+            'Confirm your address',
+            `To confirm it, log in at ${origin}/login?token=${token}`
+          )
       }
     }),
     user: {
@@ -53,21 +60,17 @@ export async function openLogin(mesh: Mesh) {
       }
     },
     rateLimit: { enabled: true, customRules: { '/delete-user': { window: 10, max: 3 } } },
+    plugins: [strictPasswords()],
+    // Every way to sign up passes here, also one that you add later.
     databaseHooks: {
-      user: {
-        create: {
-          // Every way to sign up passes here. Only the sample users come without a request.
-          async before({ email }, request) {
-            if (!request || founders === undefined || founders.includes(email)) return
-            if (await mesh.teams.isGuestPass(request.getCookie('guest'))) return
-            throw new APIError('BAD_REQUEST', {
-              message: 'To sign up, first open the link of an invitation.'
-            })
-          }
-        }
-      }
+      user: { create: { before: ({ email }, request) => admit(mesh, email, request) } }
     },
     hooks: {
+      // This comes before the search for the address, so a stranger learns of no account.
+      before: createAuthMiddleware(async request => {
+        if (request.path === '/sign-up/email')
+          await admit(mesh, String(request.body?.email), request)
+      }),
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
         if (user)
@@ -97,6 +100,15 @@ export async function openLogin(mesh: Mesh) {
     /** Deletes the account, with its address, its password and its logins. */
     erase: async (user: string) => (await auth.$context).internalAdapter.deleteUser(user)
   }
+}
+
+/** Refuses a sign-up. Only the sample users come without a request. */
+async function admit({ teams }: Mesh, email: string, request: GenericEndpointContext | null) {
+  if (!request || founders === undefined || founders.includes(email.toLowerCase())) return
+  if (await teams.isGuestPass(request.getCookie('guest'))) return
+  throw new APIError('BAD_REQUEST', {
+    message: 'To sign up, first open the link of an invitation.'
+  })
 }
 
 /** Gives a user her name and a first team. That has her id, so two devices cannot make two. */

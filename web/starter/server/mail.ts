@@ -21,9 +21,10 @@ export async function sendMail({ to, subject, text }: Mail, { jobId }: Pick<Runn
     // A crash can repeat a mail. By this id, a mailbox can tell.
     await transport.sendMail({ from, to, subject, text, messageId: `<${jobId}@${hostname}>` })
   } catch (error) {
-    // Anybody can type an address that does not exist, and no retry would help.
+    // Anybody can type an address that does not exist, and no retry would help. Other refusals
+    // may be of a wrong set-up, so those mails wait, and `dynamesh actions` lists them.
     const { command, response = '' } = error as { command?: string; response?: string }
-    if (command !== 'RCPT TO' || !/^5\d\d.(?!5\.7)/.test(response)) throw error
+    if (command !== 'RCPT TO' || !/^5\d\d.5\.(1\.([1236]|10)|2\.1) /.test(response)) throw error
     console.warn(`A mail was dropped: ${response}`)
   }
 }

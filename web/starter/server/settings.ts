@@ -24,7 +24,7 @@ if (!/^https?:\/\/[^/]+\/?$/.test(url))
 export const { origin } = new URL(url)
 
 export const smtpUrl = URL.parse(env['SMTP_URL'] ?? '') ?? undefined
-if (env['SMTP_URL'] && !/^smtps?:$/.test(smtpUrl?.protocol ?? ''))
+if (env['SMTP_URL'] && !/^smtps?:\/\/[^/#]+\/?(\?[^#]*)?$/.test(smtpUrl?.href ?? ''))
   throw new Error('Write SMTP_URL as smtps://USER:PASSWORD@HOST, with the password URL-encoded.')
 
 /** If there are any, only these addresses may sign up without an invitation. */

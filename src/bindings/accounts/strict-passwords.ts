@@ -1,0 +1,90 @@
+/** What a user expects when she takes her account back from a thief, and Better Auth leaves open. */
+import { APIError, BASE_ERROR_CODES, type BetterAuthPlugin } from 'better-auth'
+import { createAuthMiddleware, getSessionFromCtx, isAPIError } from 'better-auth/api'
+
+type Fields = Partial<Record<'token' | 'password', string>>
+
+/** Longer than a login takes, with room for clocks that differ. */
+const recentChangeMs = 600_000
+/** Whose password a request resets. Its token is gone when the request has succeeded. */
+const resetUsers = new WeakMap<object, string>()
+
+const fieldsOf = (given: unknown): Fields => Object(given) as Fields
+
+const beforeReset = createAuthMiddleware(async ({ context, body, query }) => {
+  const token = [body, query].map(given => fieldsOf(given).token).find(Boolean)
+  if (typeof token !== 'string') return
+  const link = await context.internalAdapter.findVerificationValue(`reset-password:${token}`)
+  if (link) resetUsers.set(context, link.value)
+})
+
+const afterReset = createAuthMiddleware(async ({ context }) => {
+  const user = resetUsers.get(context)
+  if (user === undefined || isAPIError(context.returned)) return
+  await context.adapter.deleteMany({
+    model: 'verification',
+    where: [{ field: 'value', value: user }]
+  })
+  await context.internalAdapter.deleteUserSessions(user)
+  await context.internalAdapter.updateUser(user, { emailVerified: true })
+})
+
+/** A reset writes the password and then ends the logins. A login does the reverse, so one sees the other. */
+const afterLogin = createAuthMiddleware(async ({ context, body }) => {
+  const { newSession, internalAdapter } = context
+  const account = newSession && (await internalAdapter.findCredentialAccount(newSession.user.id))
+  if (!newSession || !account || Date.now() - account.updatedAt.getTime() > recentChangeMs) return
+  const { password = '' } = fieldsOf(body)
+  if (await context.password.verify({ hash: account.password ?? '', password })) return
+  await internalAdapter.deleteSession(newSession.session.token)
+  throw APIError.from('UNAUTHORIZED', BASE_ERROR_CODES.INVALID_EMAIL_OR_PASSWORD)
+})
+
+/** Better Auth ends only the first hundred. */
+const afterEndingOthers = createAuthMiddleware(async request => {
+  const own = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
+  if (own === null) return
+  await request.context.adapter.deleteMany({
+    model: 'session',
+    where: [
+      { field: 'userId', value: own.user.id },
+      { field: 'id', operator: 'ne', value: own.session.id }
+    ]
+  })
+})
+
+const beforeDeletion = createAuthMiddleware(async request => {
+  const { password = '' } = fieldsOf(request.body)
+  const own = password === '' ? await getSessionFromCtx(request) : null
+  if (own && (await request.context.internalAdapter.findCredentialAccount(own.user.id)))
+    throw APIError.from('BAD_REQUEST', BASE_ERROR_CODES.INVALID_PASSWORD)
+})
+
+const at =
+  (...paths: readonly string[]) =>
+  ({ path = '' }: { readonly path?: string | undefined }): boolean =>
+    paths.includes(path)
+
+/**
+ * A plugin for Better Auth. A reset of a password then confirms the address, and ends the user's
+ * other links and all her logins, also one that is under way. Ending the other logins ends them all,
+ * however many. A user who has a password must give it to delete her account.
+ *
+ * @example const plugins = [strictPasswords()]
+ */
+export function strictPasswords(): BetterAuthPlugin {
+  return {
+    id: 'dynamesh-strict-passwords',
+    hooks: {
+      before: [
+        { matcher: at('/reset-password'), handler: beforeReset },
+        { matcher: at('/delete-user'), handler: beforeDeletion }
+      ],
+      after: [
+        { matcher: at('/reset-password'), handler: afterReset },
+        { matcher: at('/sign-in/email', '/sign-in/username'), handler: afterLogin },
+        { matcher: at('/revoke-other-sessions'), handler: afterEndingOthers }
+      ]
+    }
+  }
+}

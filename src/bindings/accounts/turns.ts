@@ -1,0 +1,33 @@
+/** Lines in which the work of one peer takes turns. */
+import { StoreError } from '../../core/errors.ts'
+import { agreeCallsMax } from '../../core/limits.ts'
+
+interface Line {
+  last: Promise<unknown>
+  length: number
+}
+
+const linesByPeer = new WeakMap<object, Map<string, Line>>()
+
+/** Begins the work when all earlier work of the line with this name has ended. */
+export async function inTurn<Result>(
+  peer: object,
+  name: string,
+  work: () => Promise<Result>
+): Promise<Result> {
+  const lines = linesByPeer.get(peer) ?? new Map<string, Line>()
+  linesByPeer.set(peer, lines)
+  const line = lines.get(name) ?? { last: Promise.resolve(), length: 0 }
+  if (line.length >= agreeCallsMax)
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      `${agreeCallsMax} calls wait for these accounts already. Try again in a moment.`
+    )
+  const working = line.last.then(work, work)
+  lines.set(name, Object.assign(line, { last: working, length: line.length + 1 }))
+  try {
+    return await working
+  } finally {
+    if (--line.length === 0) lines.delete(name)
+  }
+}
