@@ -8,6 +8,8 @@ import { reasonOf } from '../../support/text.ts'
 import { publishOnce } from '../files/server/folder-tree.ts'
 import { deleteOldDrafts, unlessMissing, writeWhole } from '../files/whole-file.ts'
 
+const listingsMax = 5
+
 export function folderBucket(root: string): Bucket {
   /** The folder is never made, because a disk that is not mounted would look like an empty backup. */
   async function inRoot<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -39,12 +41,18 @@ export function folderBucket(root: string): Bucket {
   }
 }
 
-async function objectsIn(root: string, prefix: string): Promise<readonly BucketObject[]> {
+async function objectsIn(
+  root: string,
+  prefix: string,
+  attempt = 1
+): Promise<readonly BucketObject[]> {
   const objects: BucketObject[] = []
   const paths = await readdir(join(root, prefix), { recursive: true }).catch(unlessMissing)
   for (const path of paths ?? []) {
     const name = prefix + path.replaceAll(sep, '/')
     const found = await stat(join(root, name)).catch(unlessMissing)
+    // The pieces have been merged meanwhile, into an object that this listing may lack.
+    if (found === undefined && attempt < listingsMax) return objectsIn(root, prefix, attempt + 1)
     if (found?.isFile() === true) objects.push({ name, storedAtMs: found.mtimeMs })
   }
   return objects
@@ -55,7 +63,7 @@ function folderError(root: string, cause: unknown): StoreError {
   if (code === 'ENOSPC' || code === 'EDQUOT')
     return new StoreError(
       'ERR_QUOTA',
-      `The disk of ${root} is full. Make room there, and consider a shorter retention.`,
+      `The disk of ${root} is full. Make room there, but delete nothing of the backup. Consider a shorter retention.`,
       { cause }
     )
   const message =

@@ -35,11 +35,12 @@ export interface PieceHead {
   readonly hasBase: boolean
   /**
    * - `resumed`: commits before this piece may be in no piece.
+   * - `late`: the same, also after `stopped`, because the server has run without the bucket.
    * - `replaced`: other data begin here, which do not follow from the earlier pieces.
    * - `stopped`: the holder has sent all, and has let go.
    * - `retired`: another stream has all that this one has.
    */
-  readonly mark?: 'resumed' | 'replaced' | 'stopped' | 'retired' | undefined
+  readonly mark?: 'resumed' | 'late' | 'replaced' | 'stopped' | 'retired' | undefined
 }
 
 export interface Piece extends PieceHead {

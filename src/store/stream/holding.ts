@@ -78,7 +78,11 @@ export async function untilFree(
 }
 
 /** Throws `ERR_STORE_LOCKED` if this server may write no stream here. */
-export async function claimStream(claimant: Claimant, note: Note): Promise<Tip> {
+export async function claimStream(
+  claimant: Claimant,
+  note: Note,
+  mark: 'resumed' | 'late'
+): Promise<Tip> {
   const { sealed, self } = claimant
   const isOfOthers = ({ head }: Tip): boolean =>
     head.holder !== self.holder || head.place !== self.place
@@ -93,7 +97,7 @@ export async function claimStream(claimant: Claimant, note: Note): Promise<Tip> 
       continue
     }
     const [own = { id: (streams.at(-1)?.id ?? 0) + 1, last: 0 }, ...others] = taken
-    const opened = await append(claimant, own, note.origin === 'chosen' ? 'replaced' : 'resumed')
+    const opened = await append(claimant, own, note.origin === 'chosen' ? 'replaced' : mark)
     const closed =
       opened && (await Promise.all(others.map(one => append(claimant, one, 'stopped'))))
     if (opened !== undefined && closed?.includes(undefined) === false) return opened

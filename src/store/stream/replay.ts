@@ -105,7 +105,7 @@ export class Replay {
         `A server began with other data at ${timeText(atMs)}, and had not sent all of them. This is ` +
           'the moment before.'
       )
-    else if (mark === 'resumed' && before.mark !== 'stopped')
+    else if (mark === 'late' || (mark === 'resumed' && before.mark !== 'stopped'))
       gap(
         `Changes between ${timeText(before.atMs)} and ${timeText(atMs)} may be missing: the server ` +
           'had crashed or could not reach the backup, and had not caught up yet.'

@@ -5,6 +5,7 @@ import type { Bucket } from '../../support/bucket.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import {
   decodeRows,
+  deleted,
   encodeRows,
   framesIn,
   joinFrames,
@@ -44,13 +45,18 @@ export class SealedBucket {
   async readLabel(expected?: string): Promise<string | undefined> {
     const { location } = this.bucket
     const label = await this.bucket.read(names.label)
-    if (label === undefined) return undefined
-    if (Number(/^dynamesh stream (\d+)/.exec(toMapKey(label.subarray(0, 32)))?.[1]) > streamFormat)
+    if (label === undefined && (await this.#opensPieces()) !== false) return undefined
+    if (
+      Number(/^dynamesh stream (\d+)/.exec(toMapKey(label?.subarray(0, 32) ?? deleted))?.[1]) >
+      streamFormat
+    )
       throw new StoreError(
         'ERR_STORE_VERSION',
         `The backup in ${location} is of a newer dynamesh. Install that version.`
       )
-    const opened = await this.cipher.open(names.label, label.subarray(firstLine.length))
+    const opened = label && (await this.cipher.open(names.label, label.subarray(firstLine.length)))
+    // Only the label is damaged.
+    if (opened === undefined && (await this.#opensPieces()) === true) return expected
     if (opened === undefined)
       throw new StoreError(
         'ERR_CONFIG',
@@ -63,6 +69,14 @@ export class SealedBucket {
       'ERR_STORE_CLUSTER',
       `The backup in ${location} is of the cluster ${JSON.stringify(cluster)}, and not of ` +
         `${JSON.stringify(expected)}. Give each app its own place in DYNAMESH_BACKUP.`
+    )
+  }
+
+  /** Whether the secret fits the streams, if there are any. */
+  async #opensPieces(): Promise<boolean | undefined> {
+    const stream = (await this.streams()).findLast(({ spans }) => spans.length > 0)
+    return (
+      stream && (await this.lastHead({ ...stream, spans: stream.spans.slice(-3) })) !== undefined
     )
   }
 

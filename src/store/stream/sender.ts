@@ -17,6 +17,8 @@ export interface SenderParts {
   /** Is called for each failure but the first, which may be no more than a stale connection. */
   readonly failed: (error: unknown) => void
   readonly takenOver: () => void
+  /** Notes in the storage that it has the rows of this piece. Never rejects. */
+  readonly note: (piece: number) => Promise<unknown>
   readonly dropped: (sinceMs: number) => void
 }
 
@@ -24,6 +26,8 @@ export interface SenderParts {
 const rowOverheadBytes = 256
 /** A quiet time saves up so many requests, with which waiters get their pieces at once. */
 const burstMax = 20
+/** A stop has a few seconds for the last piece, and then abandons the sender. */
+const retryAtStopMs = 250
 
 class Unsent {
   readonly rows = new Map<string, Uint8Array>()
@@ -146,7 +150,10 @@ export class Sender {
     this.#allowedAtMs = Math.max(this.#allowedAtMs, this.#sentAtMs - burstMax * everyMs) + everyMs
     const { id, last, head: before } = this.tip
     const mark = unsent.mark ?? (this.#state === 'stopping' ? 'stopped' : undefined)
-    const head = { ...before, ...this.facts, atMs: timeAfter(before.atMs, clock), mark }
+    const atMs = timeAfter(before.atMs, clock)
+    // A copy of the folder that lacks these rows must not pass for the folder itself.
+    if (unsent.rows.size > 0) await this.#parts.note(last + 1)
+    const head = { ...before, ...this.facts, atMs, mark }
     const name = pieceName(id, last + 1)
     let piece: Uint8Array | undefined
     for (let attempt = 0; this.#state !== 'ended'; attempt++) {
@@ -167,7 +174,7 @@ export class Sender {
 
   async #afterFailure(error: unknown): Promise<void> {
     this.#parts.failed(error)
-    if (this.#state !== 'running') return this.abandon()
-    await this.#alarm.sleep(this.#parts.times.takeoverMs * takeoverShares.retry)
+    const retryMs = this.#parts.times.takeoverMs * takeoverShares.retry
+    await this.#alarm.sleep(this.#state === 'running' ? retryMs : retryAtStopMs)
   }
 }

@@ -8,7 +8,7 @@ import { metric } from '../../support/prometheus-text.ts'
 import type { BackupStatus } from '../api/backup.ts'
 import type { Peer } from '../api/peer.ts'
 import type { Run } from '../engine/run.ts'
-import { atMost, within } from '../runtime/wait.ts'
+import { atMost, pause, within } from '../runtime/wait.ts'
 import { runOf } from '../service/direct-link.ts'
 import { Alarm } from './alarm.ts'
 import type { Row } from './format.ts'
@@ -26,6 +26,8 @@ export interface StreamOptions extends Waiting {
   readonly place: string
   readonly files?: StreamFiles | undefined
 }
+
+const lookMs = 100
 
 const isOutage = (error: unknown): boolean =>
   !isStoreError(error) || error.code === 'ERR_IO' || error.code === 'ERR_QUOTA'
@@ -75,8 +77,10 @@ export class BackupStream {
   async start(): Promise<void> {
     const [{ clock }, { storage }] = [this.#options, this.#run]
     try {
-      await this.#claim()
-      await atMost(clock, streamWaitMs, this.#whole.promise)
+      const { head } = await this.#claim('resumed')
+      // No restore can use the pieces that follow other data, until their base is there.
+      do await atMost(clock, streamWaitMs, this.#whole.promise)
+      while (head.mark === 'replaced' && this.status().state === 'starting')
     } catch (error) {
       // Two machines may have restored the same moment, and only one of them may serve it.
       const isRestored = typeof (await readNote(storage)).origin === 'object'
@@ -137,6 +141,20 @@ export class BackupStream {
     ].join('')
   }
 
+  /** Call it before the peer stops: a base that is under way needs the storage. */
+  async drain(): Promise<void> {
+    const { clock, warn } = this.#options
+    const isStarting = (): boolean => this.status().state === 'starting'
+    for (let waitedMs = 0; isStarting() && waitedMs < 3 * streamWaitMs; waitedMs += lookMs)
+      await pause(clock, lookMs)
+    if (isStarting())
+      warn(
+        'The server stops before the backup has a whole copy of its store. Keep its folder, and start it again.'
+      )
+    const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush()
+    if (sent !== undefined) await this.#unlessAway(sent)
+  }
+
   /** Sends the last commits, and lets the next server take over at once. Stop the peer first. */
   async stop(): Promise<void> {
     this.#ended.abort()
@@ -147,7 +165,10 @@ export class BackupStream {
       streamWaitMs,
       this.#sender.ended.then(() => true)
     )
-    if (end === undefined) this.#away(this.#slowError())
+    if (end === undefined && this.#sender.unsentSinceMs !== Infinity)
+      this.#options.warn(
+        'The server has stopped, and the backup lacks its last changes. Keep its folder, and start it again.'
+      )
     this.#sender.abandon()
   }
 
@@ -157,7 +178,7 @@ export class BackupStream {
     this.#sender?.abandon()
   }
 
-  async #claim(): Promise<void> {
+  async #claim(mark: 'resumed' | 'late'): Promise<Tip> {
     const { sealed, warn } = this.#options
     const { cluster } = this.#peer
     if ((await sealed.readLabel(cluster)) === undefined && !(await sealed.createLabel(cluster)))
@@ -167,8 +188,9 @@ export class BackupStream {
         `${sealed.bucket.location} ignores If-None-Match, so a server that was only cut off is not ` +
           'stopped at once when another takes over. Prefer a bucket with conditional writes.'
       )
-    const tip = await claimStream(this.#claimant, await readNote(this.#run.storage))
+    const tip = await claimStream(this.#claimant, await readNote(this.#run.storage), mark)
     if (!this.#ended.signal.aborted) this.#hold(tip)
+    return tip
   }
 
   /** A new server may start before those that it joins. */
@@ -188,7 +210,8 @@ export class BackupStream {
       await alarm.sleep(this.#options.times.takeoverMs * takeoverShares.retry)
       try {
         signal.throwIfAborted()
-        return await this.#claim()
+        await this.#claim('late')
+        return
       } catch (next) {
         error = next
       }
@@ -212,6 +235,8 @@ export class BackupStream {
           if (problems.has('pieces')) upkeep.bucketIsBack()
           problems.succeeded('pieces')
         },
+        // A disk that hangs must not keep its last commits from the bucket.
+        note: async piece => signal.aborted || atMost(clock, times.delayMs, upkeep.note(piece)),
         failed: error => this.#away(error),
         dropped: sinceMs => upkeep.noticeGap(sinceMs)
       },

@@ -49,6 +49,9 @@ export class Upkeep {
   readonly #alarm: Alarm
   #base = { from: 0, sentAtMs: 0, rowBytes: 0, objects: [] as readonly string[] }
   #gaps = 0
+  #noted = 0
+  #lastPieceAtMs = 0
+  readonly #clockOffsetMs: number
   /** Of the pieces since that base. */
   #rowBytes = 0
   #lookAtMs = 0
@@ -58,14 +61,18 @@ export class Upkeep {
     const { claimant, sender, signal } = parts
     this.#parts = parts
     this.gapSinceMs = startedAtMs
+    this.#clockOffsetMs = claimant.clock.wallMs() - claimant.clock.monotonicMs()
     this.#merger = new Merger(claimant.sealed.bucket, sender.tip.id)
     this.#alarm = new Alarm(claimant.clock)
     signal.addEventListener('abort', () => this.#alarm.ring())
   }
 
-  sent({ last }: Tip, piece: Uint8Array, rowBytes: number): void {
+  sent({ last, head }: Tip, piece: Uint8Array, rowBytes: number): void {
+    // A restore of a moment ends at the first later piece, so a clock that was ahead needs a base.
+    if (head.atMs < this.#lastPieceAtMs) this.noticeGap(this.#parts.claimant.clock.monotonicMs())
+    this.#lastPieceAtMs = head.atMs
     this.#rowBytes += rowBytes
-    this.#merger.add(last, piece)?.then(() => this.#note(), this.#mergeFailed)
+    this.#merger.add(last, piece)?.catch(this.#mergeFailed)
     if (this.#isResting) this.#alarm.ring()
   }
 
@@ -109,9 +116,24 @@ export class Upkeep {
       problems.succeeded(work)
       return true
     } catch (error) {
-      if (!signal.aborted) problems.failed(work, error)
-      return signal.aborted
+      if (signal.aborted) return true
+      problems.failed(work, error)
+      if (work === 'base') await this.#makeRoom().catch(() => undefined)
+      return false
     }
+  }
+
+  /** A bucket that is full takes no base, so pruning must not wait for one. */
+  async #makeRoom(): Promise<void> {
+    const { claimant, sender } = this.#parts
+    const own = (await claimant.sealed.streams()).find(({ id }) => id === sender.tip.id)
+    if (own !== undefined) await pruneOwn(claimant, own, this.#retentionMs)
+  }
+
+  /** A clock that has jumped ahead must not make the whole retention look old. */
+  get #retentionMs(): number {
+    const [{ clock }, { retentionMs }] = [this.#parts.claimant, this.#parts.times]
+    return retentionMs + Math.max(clock.wallMs() - clock.monotonicMs() - this.#clockOffsetMs, 0)
   }
 
   #isBaseDue(): boolean {
@@ -132,14 +154,14 @@ export class Upkeep {
     const { claimant, storage, sender, files, signal } = this.#parts
     const { sealed, clock } = claimant
     const gaps = this.#gaps
-    await this.#note()
+    await this.note(sender.tip.last)
     const fileRows = (await files?.all(sender.tip.id)) ?? []
     const { id: stream, last: from } = await sender.cut()
     this.#rowBytes = 0
     await this.#merger.startAnew().catch(this.#mergeFailed)
     const rows = allRows(storage, fileRows, key => this.#damaged(key))
     const { blocks, objects, rowBytes } = await sendBlocks(sealed, { stream, from }, rows, signal)
-    await this.#note()
+    await this.note(sender.tip.last)
     const { last: until, head } = await sender.cut()
     if (gaps !== this.#gaps) return
     const name = names.base(stream, { from, until, atMs: head.atMs, blocks })
@@ -162,9 +184,9 @@ export class Upkeep {
   }
 
   /** Commits end in order, so after this one the sender knows of all that a scan has seen. */
-  async #note(): Promise<void> {
+  async note(piece: number): Promise<void> {
     const { storage, sender } = this.#parts
-    const noted = sender.tip.last
+    const noted = (this.#noted = Math.max(this.#noted, piece))
     // A server with a full disk needs its backup all the more.
     await writeNote(storage, { noted }).then(
       () => (sender.facts.noted = noted),
@@ -187,8 +209,8 @@ export class Upkeep {
     const own = streams.find(isWhole)
     if (own === undefined) return this.#noticeLoss()
     const others = streams.filter(stream => stream !== own)
-    await pruneOthers(claimant, others, times.retentionMs)
-    const oldestMs = await pruneOwn(claimant, own, times.retentionMs)
+    await pruneOthers(claimant, others, this.#retentionMs)
+    const oldestMs = await pruneOwn(claimant, own, this.#retentionMs)
     await files?.prune(oldestMs)
   }
 

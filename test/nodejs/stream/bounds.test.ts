@@ -8,9 +8,11 @@ import type { Peer } from '../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
+import { runOf } from '../../../src/store/service/direct-link.ts'
 import { startPeer as startOn } from '../../../src/store/service/start.ts'
 import { pieceName } from '../../../src/store/stream/format.ts'
 import { Moment } from '../../../src/store/stream/moment.ts'
+import { readNote, writeNote } from '../../../src/store/stream/note.ts'
 import { SealedBucket } from '../../../src/store/stream/sealed-bucket.ts'
 import { BackupStream } from '../../../src/store/stream/stream.ts'
 import { takeInBlocks } from '../../../src/store/stream/take-in.ts'
@@ -59,6 +61,7 @@ function site(given: Partial<StreamTimes> = {}) {
     requests,
     warnings,
     link,
+    sealed,
     has: (text: string) =>
       [...objects.values()].some(({ bytes }) => Buffer.from(bytes).includes(text)),
     streamOf: async (peer: Peer) => {
@@ -248,4 +251,61 @@ test("a dead server's stream brings no deleted value back, and goes with the ret
   expect(isThere()).toBe(true)
   await clock.advance(4 * hourMs)
   expect([isThere(), lasting.status().state]).toEqual([false, 'ok'])
+})
+
+test('a copy of the folder that lacks a single piece is refused', async () => {
+  const [{ streamOf }, peer] = [site(), await startPeer()]
+  const [stream, { storage }] = [await streamOf(peer), runOf(peer)]
+  const ofCopy = await readNote(storage)
+  await set(peer, 'a', 'invoice')
+  await stream.drain()
+  await stream.stop()
+  await writeNote(storage, ofCopy)
+  await expect(streamOf(peer)).rejects.toThrow('has newer data')
+})
+
+test('a stop outlasts a second of refusals, and a start without the bucket counts as a gap', async () => {
+  const [{ clock, streamOf, link, has, restored, warnings }, peer] = [site(), await startPeer()]
+  const stream = await streamOf(peer)
+  await set(peer, 'a', 'last edit')
+  link.fails = /./
+  const stopping = stream.stop()
+  await clock.advance(1000)
+  link.fails = undefined
+  await Promise.all([clock.advance(1000), stopping])
+  expect(has('last edit')).toBe(true)
+
+  link.fails = /./
+  await streamOf(peer)
+  await set(peer, 'a', 'in no piece')
+  link.fails = /replace/
+  await clock.advance(10_000)
+  await restored()
+  expect(warnings.at(-1)).toContain('may be missing')
+})
+
+test('a clock that jumps ahead prunes nothing, and a bucket that takes no base is pruned', async () => {
+  const [{ clock, streamOf, link, has }, peer] = [
+    site({ takeoverMs: 3 * hourMs, retentionMs: 2 * dayMs }),
+    await startPeer()
+  ]
+  await set(peer, 'a', 'oldest value')
+  await streamOf(peer)
+  await set(peer, 'a', 'second')
+  await clock.advance(dayMs + 2 * hourMs)
+  const jump = vi.spyOn(clock, 'wallMs').mockReturnValue(Date.now() + 30 * dayMs)
+  await clock.advance(2 * hourMs)
+  expect(has('oldest value')).toBe(true)
+  jump.mockRestore()
+  link.fails = /replace/
+  await clock.advance(3 * dayMs)
+  expect(has('oldest value')).toBe(false)
+})
+
+test('without its label, a backup still refuses another secret', async () => {
+  const { streamOf, objects, sealed } = site()
+  await streamOf(await startPeer())
+  objects.delete('label')
+  const other = new SealedBucket(sealed.bucket, { ...sealed.cipher, open: async () => undefined })
+  await expect(other.readLabel('test')).rejects.toThrow('another secret')
 })

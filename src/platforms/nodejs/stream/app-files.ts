@@ -55,6 +55,7 @@ export class AppFiles implements StreamFiles {
   /** When the first upload came that was not sent. */
   #missedSinceMs = Infinity
   #misses = 0
+  #listedAtMs = 0
 
   constructor(folder: string, settings: BackupSettings, stream: () => BackupStream) {
     this.#folder = folder
@@ -71,6 +72,7 @@ export class AppFiles implements StreamFiles {
     const isFirst = this.#bytes === undefined
     const bytes = this.#bytes ?? new FileBytes(sealedBucketOf(this.#settings), stream)
     await bytes.list()
+    this.#listedAtMs = performance.now()
     this.#bytes = bytes
     if (isFirst) void this.#keepLooking()
     await this.#looks.run(() => this.#lookAtOwn(false))
@@ -86,6 +88,12 @@ export class AppFiles implements StreamFiles {
   async prune(oldestMs: number): Promise<void> {
     const rows = (): FileRow[] => Array.from(this.#known.values(), ({ row }) => row)
     await this.#looks.run(async () => this.#bytes?.prune(rows(), oldestMs))
+    // An idle app sends no base, and would not notice that something has deleted its key there.
+    if (performance.now() - this.#listedAtMs < Math.min(24 * hourMs, this.#settings.retentionMs))
+      return
+    this.#listedAtMs = performance.now()
+    await this.#looks.run(async () => this.#bytes?.list())
+    await this.catchUp()
   }
 
   async changed(paths: readonly string[]): Promise<void> {
@@ -108,6 +116,8 @@ export class AppFiles implements StreamFiles {
   /** On a host without a volume, what is not sent now is lost. */
   async stop(): Promise<void> {
     const sending = [...this.#sending.values()].map(({ done }) => done)
+    if (this.#missedSinceMs !== Infinity)
+      sending.push(this.#look('uploads', () => this.#lookAtUploads()))
     const last = Promise.allSettled([...sending, this.#look('files', () => this.#lookAtOwn(true))])
     if ((await atMost(systemClock(), 4 * streamWaitMs, last)) === undefined)
       this.#stream().problems.failed('files', 'It was still being sent when the server stopped.')

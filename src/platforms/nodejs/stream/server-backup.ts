@@ -64,6 +64,7 @@ export async function startBackup(
       return { options: await backup.asOptions(), status: stream.status(), sent: stream.tip }
     },
     stop: async () => {
+      await stream.drain()
       await files?.stop()
       try {
         await peer.stop()
