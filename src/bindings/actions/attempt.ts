@@ -102,10 +102,11 @@ const lastStepMsMax = actionStepMsMax / 3
 export async function runSteps(
   parts: ProposerParts,
   begun: BegunCalls,
-  run: () => unknown
+  run: () => unknown,
+  timeoutMs?: number
 ): Promise<void> {
   try {
-    await inTime(parts, begun.around(run))
+    await inTime(parts, begun.around(run), timeoutMs)
   } catch (error) {
     begun.close(error)
     // The minute may be over in the middle of a step, which the next run would begin again.

@@ -101,7 +101,9 @@ function storable(line: StoredLine): StoredLine | undefined {
 function continues(previous: StoredLine, next: StoredLine): boolean {
   if (previous.source !== next.source || previous.user !== next.user) return false
   if (previous.type !== 'edited' || next.at - previous.at > pauseMsMax) return false
-  return isSameValue(previous.after, next.before) && isTyped(next)
+  // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
+  if (isSameValue(previous.before, next.after)) return false
+  return isSameValue(previous.after, next.before) && isTyped(previous) && isTyped(next)
 }
 
 /** "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it follows. */

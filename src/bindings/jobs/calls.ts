@@ -24,6 +24,7 @@ export interface Call {
   readonly author: Author & { readonly via: 'job' | 'hook'; readonly name: string }
   /** The attempts of all back ends, this one included. @default those of this back end */
   readonly attempts?: number
+  readonly timeoutMs?: number
 }
 
 /** A failure of the app's function, of which `onError` has been told. */
@@ -56,7 +57,7 @@ export async function callApp(
   const tools = { ...parts.app, peer, strict: majorityOf(peer).read, once, update, step, startJob }
   const beganMs = surroundings.monotonicMs()
   try {
-    await writingAs(author, () => runSteps(parts, begun, () => work(tools)))
+    await writingAs(author, () => runSteps(parts, begun, () => work(tools), call.timeoutMs))
   } catch (error) {
     if (parts.signal.aborted) throw error
     memories.set(lane, memory)

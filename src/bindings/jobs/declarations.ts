@@ -60,7 +60,13 @@ export function declaredIn(
 
 function scheduleOf(name: string, job: unknown): Schedule | undefined {
   const given = typeof job === 'function' ? {} : (job ?? null)
-  const reader = new OptionReader(`jobs.${name}`, given, ['run', 'schedule', 'timeZone'])
+  const reader = new OptionReader(`jobs.${name}`, given, [
+    'run',
+    'timeoutMs',
+    'schedule',
+    'timeZone'
+  ])
+  reader.integer('timeoutMs', undefined, 1000, 86_400_000)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
   if (typeof reader.get('run') !== 'function') problem('a job is an object with the function run')
   const [expression, timeZone] = [reader.text('schedule', '', 256), reader.text('timeZone', '', 64)]

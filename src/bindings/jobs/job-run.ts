@@ -3,7 +3,7 @@
  * job that is in the queue twice runs once, as when two back ends have both found a schedule due.
  */
 import { StoreError } from '../../core/errors.ts'
-import { actionsBytesMax } from '../../core/limits.ts'
+import { actionsBytesMax, actionStepMsMax } from '../../core/limits.ts'
 import { backedUp } from '../../support/backed-up.ts'
 import type { Lane } from '../../support/lanes.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -41,8 +41,8 @@ type Agreed = 'done' | { readonly runner?: string; readonly attempts: number }
 const atMsMin = 100_000_000_000
 const atMsMax = 8.64e15
 const lookMs = 1000
-/** One attempt with its last step and its requests takes less. */
-const runnerMsMax = 90_000
+/** The last step and the requests of an attempt take less. */
+const endingMsMax = 30_000
 /** The id of the job that has ended here, and the attempt of another back end that a lane waits for. */
 const ended = new WeakMap<Lane, string>()
 const awaited = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
@@ -61,7 +61,7 @@ export function jobStartOf(parts: Pick<JobParts, 'peer' | 'jobs' | 'nowMs'>): Jo
         'ERR_VALUE_TOO_LARGE',
         `The input of a job may have ${actionsBytesMax} bytes. Store the data, and pass its id.`
       )
-    const id = digestOf(name, chosen || idOf(digestOf(name, input)))
+    const id = digestOf(name, chosen || idOf(digestOf(name, [input, at === undefined])))
     const { user, depth } = currentAuthor() ?? {}
     const isDue = (dueAt as number) <= parts.nowMs()
     // A reminder for tomorrow is no link of a chain that runs away.
@@ -92,10 +92,11 @@ export async function runJob(
   const job = anyJson.decode(bytes) as StoredJob
   const leftMs = timeOf(item) - parts.nowMs()
   if (job.isDue !== true && leftMs > 0) return leftMs
+  const { timeoutMs = actionStepMsMax } = parts.jobs.get(nameOf(item)) ?? {}
   const proposer = new Proposer<Agreed>(parts, runKey(job.id), recordExpiry(surroundings, 0))
   if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
-      old === 'done' || isRunByAnother(parts, lane, old)
+      old === 'done' || isRunByAnother(parts, lane, old, timeoutMs)
         ? old
         : { runner: room.id, attempts: old.attempts + 1 }
     )
@@ -104,7 +105,7 @@ export async function runJob(
     const { attempts } = agreed
     const author = { via: 'job', name: nameOf(item), user: job.user, depth: job.depth } as const
     try {
-      await attempt(parts, { lane, item, id: job.id, author, attempts }, job)
+      await attempt(parts, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
     } catch (error) {
       await proposer.propose(old =>
         old !== 'done' && old?.runner === room.id ? { attempts } : old
@@ -138,13 +139,14 @@ async function attempt(parts: JobParts, call: Required<Call>, job: StoredJob): P
 function isRunByAnother(
   { room, surroundings }: JobParts,
   lane: Lane,
-  { runner, attempts }: Exclude<Agreed, 'done'>
+  { runner, attempts }: Exclude<Agreed, 'done'>,
+  timeoutMs: number
 ): boolean {
   if (runner === undefined || runner === room.id) return false
   const [met, nowMs] = [awaited.get(lane), surroundings.monotonicMs()]
   const sinceMs = met?.attempts === attempts ? met.sinceMs : nowMs
   awaited.set(lane, { attempts, sinceMs })
-  return room.goneInMs(runner) > 0 && nowMs - sinceMs < runnerMsMax
+  return room.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax
 }
 
 function unknownJob(name: unknown): StoreError {

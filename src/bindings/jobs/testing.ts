@@ -22,7 +22,11 @@ export function testBackground(
 ): TestBackground {
   let aheadMs = 0
   const nowMs = (): number => realSurroundings.wallMs() + aheadMs
-  const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, declared)
+  // A hook computes the time of a reminder from `at`, so that moves with the clock of the jobs.
+  const hooks = new Map(declared.hooks)
+  for (const [name, hook] of declared.hooks)
+    hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
+  const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, { ...declared, hooks })
   const { signal } = endingWith(parts.peer)
 
   const rowsWritten = (): number =>

@@ -31,10 +31,12 @@ export interface RunningJob<Rules = unknown> extends JobTools<Rules> {
 /** One kind of background job. */
 export interface JobDefinition<Input = never, Rules = unknown> {
   /**
-   * Does the work, within a minute. It runs again if it throws, or if its back end crashes. A
+   * Does the work, within `timeoutMs`. It runs again if it throws, or if its back end crashes. A
    * scheduled run has no input.
    */
   readonly run: (input: Input, job: RunningJob<Rules>) => unknown
+  /** After this time, up to a day, an attempt counts as failed, and the next begins. @default a minute */
+  readonly timeoutMs?: number | undefined
   /** A cron expression, such as `'0 7 * * MON-FRI'`. @default it runs only when it is started */
   readonly schedule?: string | undefined
   /** The time zone of the schedule, such as `'Europe/Berlin'`. @default 'UTC' */

@@ -217,3 +217,13 @@ test('what the server cannot do is refused at the start', async () => {
       })
     ).toThrow(/history/)
 })
+
+test('a value that only looks typed stays in the history', async () => {
+  const { ada, ben, lines } = await firmWith()
+  await edit(ada, { notes: 'unpaid' })
+  const values = ['paid', 'unpaid', 'approved', 'not approved']
+  for (const notes of values) await edit(ben, { notes })
+  expect((await lines()).slice(1).map(({ after }) => after)).toEqual(
+    values.map(notes => ({ notes }))
+  )
+})

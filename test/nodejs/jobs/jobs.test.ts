@@ -121,3 +121,12 @@ test('bad declarations and starts are refused', async () => {
   const codes = ['NOT_FOUND', 'OPTIONS', 'VALUE_NOT_SERIALIZABLE', 'VALUE_TOO_LARGE']
   expect(starts).toMatchObject(codes.map(code => ({ reason: { code: `ERR_${code}` } })))
 })
+
+test('a job has the time that it asks for', async () => {
+  let attempts = 0
+  const run = () => ++attempts > 1 || new Promise(() => {})
+  const app = await appWith({ jobs: { slow: { run, timeoutMs: 1000 } } })
+  await app.jobs.start('slow')
+  await expect.poll(() => attempts).toBe(2)
+  expect(inspect(app.errors)).toContain('has not ended in 1000 ms')
+})
