@@ -16,7 +16,7 @@ id my-app || useradd --system my-app
 install -d -o my-app -m 700 /var/lib/my-app
 npm ci --prefix /opt/my-app.next --omit=dev
 # While other machines serve, the old process must not answer with the new files.
-[ -z "$machines" ] || [ ! -d /opt/my-app ] || systemctl stop my-app
+[ -z "$machines" ] || [ ! -f /etc/systemd/system/my-app.service ] || systemctl stop my-app
 rm -rf /opt/my-app.last
 [ ! -d /opt/my-app ] || mv /opt/my-app /opt/my-app.last
 mv /opt/my-app.next /opt/my-app
