@@ -7,6 +7,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import type { BackupStatus } from '../../../src/entry/server.ts'
 import { bucketLink, type BucketLink } from '../../setup/bucket-link.ts'
 import { BuiltStarter } from '../../setup/built-starter.ts'
 import { Shell } from '../../setup/followed-page.ts'
@@ -54,9 +55,10 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
       DYNAMESH_BACKUP_TAKEOVER_MS: '4000',
       NODE_COMPILE_CACHE: join(starter.folder, 'compiled')
     })
-  const isBackedUp = async (): Promise<boolean> =>
-    (await fetch(`${starter.url}/mesh/health/backup`)).ok
+  const health = async () =>
+    (await (await fetch(`${starter.url}/mesh/health/backup`)).json()) as BackupStatus
   const [users, losses] = [new Users(starter), Number(values.losses)]
+  const every = Math.max(Math.round(losses / 5), 2)
   let app = await start()
   process.on('exit', code => void (code === 0 || console.log(app.output)))
   await users.begin()
@@ -65,17 +67,22 @@ async function story(starter: BuiltStarter, bucket: BucketLink): Promise<string>
     const last = users.done.numbers
     if (loss % 5 !== 0) await poll('the users go on', () => users.done.numbers > last)
     await pause(Math.random() * 6000)
-    const before = loss % 6 !== 0 ? '' : loss % 12 === 0 ? 'an outage' : 'kill -9'
+    const before = loss % every !== 0 ? '' : loss % (2 * every) === 0 ? 'an outage' : 'kill -9'
     if (before === 'kill -9') {
       await app.stop('SIGKILL')
       app = await start()
     } else if (before === 'an outage') {
       bucket.isCut = true
-      await poll('the warning', async () => !(await isBackedUp()))
+      await poll('the warning', async () => (await health()).state === 'failing')
       const { numbers } = users.done
       await poll('work without the bucket', () => users.done.numbers > numbers + 2)
       bucket.isCut = false
-      await poll('the end of the warning', isBackedUp)
+      await poll('the end of the warning', async () => (await health()).state === 'ok')
+      const backMs = performance.now()
+      await poll(
+        'the work of the outage',
+        async () => performance.now() - backMs > (await health()).behindMs
+      )
     }
     if (before !== '') await pause(Math.random() * 1000)
     await app.stop('SIGKILL')
