@@ -45,6 +45,12 @@ export async function openMoment(invocation: Invocation, terminal: Terminal): Pr
       `No server with a continuous backup runs on ${data}. Name its folder with --data, or set ` +
         'DYNAMESH_BACKUP and DYNAMESH_BACKUP_SECRET, or give a FILE.'
     )
+  // Whoever tries her saved copy of the secret must not take the server's for it.
+  const own = terminal.environment['DYNAMESH_BACKUP_SECRET']?.trim() ?? ''
+  if (running !== undefined && own !== '' && own !== backup.secret)
+    terminal.note(
+      'warning: DYNAMESH_BACKUP_SECRET differs from the secret of the running server, which is used here.'
+    )
   const gaps: string[] = []
   const gap = (message: string): void => {
     gaps.push(message)
