@@ -24,9 +24,11 @@ export async function bucketLink(name: 'minio' | 'weed', folder: string): Promis
     const { method, headers, url: path } = incoming
     if (link.isCut) return void incoming.socket.destroy()
     link.requests.push({ line: `${method} ${path}`, bytes: Number(headers['content-length'] ?? 0) })
-    const passed = request(options.bucketUrl, { method, headers, path }, answer =>
-      pipeline(answer, outgoing.writeHead(answer.statusCode ?? 502, answer.headers), () => {})
-    )
+    const passed = request(options.bucketUrl, { method, headers, path }, answer => {
+      // The app may have been killed meanwhile.
+      if (outgoing.destroyed) answer.resume()
+      else pipeline(answer, outgoing.writeHead(answer.statusCode ?? 502, answer.headers), () => {})
+    })
     passed.on('error', () => outgoing.destroy())
     pipeline(incoming, passed, () => {})
   })

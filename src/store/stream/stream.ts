@@ -289,9 +289,9 @@ export class BackupStream {
   }
 
   /** Two servers that do not know each other would both give the next invoice number. */
-  #giveWay(error: unknown): void {
+  #giveWay(reason: unknown): void {
     this.#hasGivenWay = true
-    this.problems.failed('holding', error)
+    this.problems.failed('holding', reason)
     this.abandon()
     this.#peer.stop().catch(() => undefined)
   }

@@ -27,7 +27,7 @@ let visitors = 0
 /** As a user who presses the button again while the app is away. */
 export async function patiently<Result>(
   attempt: () => Promise<Result>,
-  isPassing = (_: unknown) => true
+  isPassing: (error: unknown) => boolean = () => true
 ): Promise<Result> {
   for (const endMs = performance.now() + 300_000; ; await pause(300)) {
     try {
