@@ -20,9 +20,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'bindings/actions/action-run.ts',
     find: 'await backedUp(parts.peer)',
     replace: '',
-    day: true,
-    stream: true,
-    check: 'TOLD-TOO-SOON'
+    foundBy: 'simulated/rules/backed-up.test.ts'
   },
   {
     name: 'answer-does-not-wait-for-the-bucket',
@@ -30,9 +28,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'bindings/actions/action-run.ts',
     find: 'await backedUp(peer)',
     replace: '',
-    day: true,
-    stream: true,
-    check: 'TOLD-TOO-SOON'
+    foundBy: 'simulated/rules/backed-up.test.ts'
   },
   {
     name: 'spare-copies-are-not-checked',

@@ -84,7 +84,8 @@ export async function openLogin(mesh: Mesh) {
   if (isDevelopment) routes.use(await sampleLogin(auth))
   routes.use((request, _response, next) => {
     // The rate limit counts by this header. A visitor may send one too, and only proxies may.
-    request.headers['x-forwarded-for'] = request.ip ?? ''
+    // Azure's proxy adds the visitor's port.
+    request.headers['x-forwarded-for'] = request.ip?.replace(/^([\d.]+):\d+$/, '$1') ?? ''
     next()
   })
   // Better Auth by itself would read a body of any size.

@@ -64,5 +64,16 @@ export async function loseAtLast(world: World, work: (device: Device) => void): 
     for (const device of world.devices) work(device)
     await scene.pass(100 + scene.random.below(500))
   }
+  const takeNumber = async (): Promise<void> => {
+    const { backEnd, invoices, isFull } = servers
+    let isTaken = false
+    if (backEnd === undefined || isFull) return
+    scene.watch(invoices.nextNumber(backEnd).then(() => (isTaken = true)))
+    await scene.pass(10_000, () => isTaken || backEnd.isOver())
+  }
+  // A number takes the users' work into its piece, so most days end without one.
+  if (scene.oneIn(3)) await takeNumber()
   lose(world)
+  await scene.pass(120_000, () => !servers.isChanging)
+  await takeNumber()
 }
