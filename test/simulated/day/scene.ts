@@ -54,6 +54,8 @@ export class Scene {
   readonly hasTeams: boolean
   readonly hasRules: boolean
   readonly hasStream: boolean
+  /** False if no page follows the entries of teams, so that no screen notices a lost write. */
+  readonly showsEntries: boolean
   readonly hasHooks: boolean
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
@@ -72,6 +74,7 @@ export class Scene {
     this.hasHooks = seed >= firstSeedWithHooks
     this.hasStream = this.hasHooks ? seed % 2 === 0 : seed >= firstSeedWithStream
     this.hasRules = this.hasStream && !this.hasHooks ? seed % 3 === 0 : seed >= firstSeedWithRules
+    this.showsEntries = !this.hasStream || seed % 3 !== 1
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
     this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
     this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()

@@ -119,7 +119,7 @@ export class Screen {
   /** The page follows the members and the lists of each team, as far as it may read them. */
   #showTeams(): void {
     const following = new Map<string, () => void>()
-    const { hasRules } = this.page.device.world.scene
+    const { hasRules, showsEntries } = this.page.device.world.scene
     this.teams = teamsOf<typeof rules>(
       this.session,
       hasRules ? (models[this.version] as never) : rules
@@ -129,7 +129,7 @@ export class Screen {
       const wanted = new Map<string, () => Live<unknown>>()
       for (const team of teams) {
         wanted.set(team.id, team.members)
-        for (const name of collections.filter(each => team.can('read', each)))
+        for (const name of collections.filter(each => showsEntries && team.can('read', each)))
           wanted.set(team.id + name, () => entriesIn(this.session.peer, name, team.id).live())
       }
       const office = hasRules ? officeOf(this) : undefined
