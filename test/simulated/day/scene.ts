@@ -74,7 +74,7 @@ export class Scene {
     this.hasHooks = seed >= firstSeedWithHooks
     this.hasStream = this.hasHooks ? seed % 2 === 0 : seed >= firstSeedWithStream
     this.hasRules = this.hasStream && !this.hasHooks ? seed % 3 === 0 : seed >= firstSeedWithRules
-    this.showsEntries = !this.hasStream || seed % 3 !== 1
+    this.showsEntries = !this.hasStream || seed % 3 !== 2
     const network = { delayMaxMs: this.pick([5, 30, 150]), detectionMs: 100 + random.below(3000) }
     this.stage = new Stage({ seed: `day ${seed}`, partitions: 8, network, trace: tracesMessages })
     this.trace = tracesMessages ? this.stage.cluster.trace : new Trace()

@@ -36,9 +36,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'store/outbox/restore-check.ts',
     find: 'sender.verifySpareCopies()',
     replace: '',
-    day: true,
-    stream: true,
-    check: 'NOT-ONCE'
+    foundBy
   },
   {
     name: 'vanished-team-is-not-listed',
