@@ -91,8 +91,8 @@ async function addMachines(): Promise<void> {
 }
 
 async function deployTwoVersions(): Promise<void> {
-  operator.edit('page/main.tsx', /$/, "document.documentElement.dataset['version'] = 'next'\n")
-  operator.edit('page/style.css', /$/, ':root { --version: next }\n')
+  operator.edit('page/main.tsx', /\n$/, "\ndocument.documentElement.dataset['version'] = 'next'\n")
+  operator.edit('page/style.css', /\n$/, '\n:root { --version: next }\n')
   await operator.run(`TO=${second} bash deploy.sh`)
   const versions = new Set<string>()
   await poll('both versions', async () => versions.add(await loadWholePage()).size === 2)
