@@ -23,13 +23,6 @@ interface User {
 /** Such a call has done nothing. */
 const isBusy = (error: unknown): boolean => isStoreError(error) && error.code === 'ERR_OVERLOADED'
 
-async function allSent(name: string, device: Device): Promise<void> {
-  const state = stateOfDevice(device.peer)
-  const unsubscribe = state.subscribe(() => {})
-  await poll(`the work of ${name}`, () => state.snapshot() === 'on the server', 600_000)
-  unsubscribe()
-}
-
 export class Users {
   readonly done = {
     edits: 0,
@@ -76,7 +69,10 @@ export class Users {
     this.#isOver = true
     await Promise.all(this.#loops)
     for (const { name, device } of this.#all) {
-      await allSent(name, device)
+      const state = stateOfDevice(device.peer)
+      const unsubscribe = state.subscribe(() => {})
+      await poll(`the work of ${name}`, () => state.snapshot() === 'on the server')
+      unsubscribe()
       await device.close()
     }
   }
@@ -212,8 +208,7 @@ export class Users {
     await device.team(host.team)
     await this.#edit(device, host, `of-${name}`)
     if (!isRemoved) return
-    // A removed member's device lists an edit as refused if its acknowledgement was lost.
-    await allSent(name, device)
+    // A removed member's unsent edit is rightly refused, so the host waits until she sees it.
     await patiently(async () =>
       assert.ok((await host.device.tasks(host.team).get(`of-${name}`)).value)
     )
