@@ -103,7 +103,7 @@ test('status warns of a full disk', async () => {
   expect(await status()).not.toContain('the disk is full')
   const full = vi
     .spyOn(promises, 'statfs')
-    .mockResolvedValue({ ...(await promises.statfs(data)), bavail: 100 })
+    .mockResolvedValue(Object.assign(await promises.statfs(data), { bavail: 100 }))
   syncBuiltinESMExports()
   onTestFinished(() => (full.mockRestore(), syncBuiltinESMExports()))
   expect(await status()).toMatch(/warning +the disk is full/)
