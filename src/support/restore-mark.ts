@@ -18,6 +18,11 @@ export interface RestoreMark {
   readonly atMs: number
   /** The servers have all that they had acknowledged before this time. */
   readonly backupAtMs: number
+  /**
+   * A device lists its writes since this time that it may no longer read, as in a vanished team. It
+   * is later than `backupAtMs` where each deploy restores the end of the stream.
+   */
+  readonly teamsAtMs?: number
   /** The last restore that may have undone changes of teams. */
   readonly rolledBackAtMs: number
 }
@@ -39,6 +44,9 @@ export async function markRestored(
   const mark: RestoreMark = {
     atMs,
     backupAtMs: Math.floor(isSoonAfter ? Math.min(last.backupAtMs, backupAtMs) : backupAtMs),
+    ...(!(isSoonAfter && last.rolledBackAtMs > last.backupAtMs) && {
+      teamsAtMs: Math.floor(backupAtMs)
+    }),
     rolledBackAtMs: isEndOfStream ? last.rolledBackAtMs : atMs
   }
   await peer.update(detailsKey, () => JSON.stringify({ format: 1, ...mark }))

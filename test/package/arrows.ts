@@ -142,6 +142,8 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'support/removal-keys.ts',
     'support/same-data.ts',
     'support/user-name.ts',
+    'support/history-names.ts',
+    'support/write-author.ts',
     'store/collections/formats.ts',
     'store/collections/json-codec.ts',
     'store/collections/data-types/actors.ts',

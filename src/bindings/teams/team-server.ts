@@ -4,7 +4,7 @@ import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../support/backed-up.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { restoredAtMs } from '../../support/restore-mark.ts'
+import { lastRestore } from '../../support/restore-mark.ts'
 import { endingWith } from '../../support/stopping.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
 import { Refusal } from '../http/failures.ts'
@@ -196,9 +196,9 @@ async function grantsOf(
   ofFile: ((team: string) => boolean) | undefined
 ): Promise<readonly TicketGrant[]> {
   const { rules } = memberships
-  const [rows, restoredMs] = await Promise.all([
+  const [rows, { rolledBackAtMs: restoredMs }] = await Promise.all([
     memberships.rowsOfUser(user),
-    restoredAtMs(memberships.peer, memberships.strict)
+    lastRestore(memberships.peer, memberships.strict)
   ])
   // A user with more teams than fit keeps the earlier ones, and so is never locked out of the app.
   const held = membershipsIn(rows).slice(0, teamsMaxOf(rules, own.length))
@@ -216,7 +216,7 @@ async function grantsOf(
     ([id, role]) => role !== rules.founderRole && generationOf(id, user) === present
   )
   // A backup may have a generation that had ended. Generations leap to the time, so those from
-  // before a restore are all below its second.
+  // before a restore are all below its second. The end of a stream has each removal.
   const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   const ended = hasLostOne ? Math.max(present, restored) : restored
   const generation =

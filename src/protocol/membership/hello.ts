@@ -45,6 +45,8 @@ export interface Greeting {
   readonly restoredAtMs?: number
   /** How old that backup is now, because the receiver's clock may be wrong. 0 if unknown. */
   readonly backupAgeMs?: number
+  /** For so long after that backup, no team has vanished. */
+  readonly teamsLeadMs?: number
   /** The negotiated wire version, once the hello is accepted. */
   readonly version?: number
 }
@@ -76,7 +78,8 @@ export const helloCodec = codecOf('a hello', {
   timeMs: needed(uint(7)),
   members: list(memberField(8), helloMembersMax),
   restoredAtMs: uint(9),
-  backupAgeMs: uint(10)
+  backupAgeMs: uint(10),
+  teamsLeadMs: uint(11)
 })
 
 /**
@@ -102,6 +105,7 @@ export function encodeHello(configuration: ClusterConfiguration, greeting: Greet
     members: [],
     restoredAtMs: 0,
     backupAgeMs: 0,
+    teamsLeadMs: 0,
     ...configuration,
     ...greeting
   })
@@ -117,6 +121,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
     members,
     restoredAtMs,
     backupAgeMs,
+    teamsLeadMs,
     ...configuration
   } = helloCodec.read(new Reader(bytes))
   return {
@@ -127,7 +132,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
       member,
       timeMs,
       ...(members.length > 0 && { members }),
-      ...(restoredAtMs > 0 && { restoredAtMs, backupAgeMs })
+      ...(restoredAtMs > 0 && { restoredAtMs, backupAgeMs, teamsLeadMs })
     }
   }
 }

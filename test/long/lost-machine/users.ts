@@ -134,8 +134,6 @@ export class Users {
       enter(this.#starter.url, 'sign-up', (name = `user${this.#names++}`))
     )
     const device = await openDevice(this.#starter, cookie)
-    // A device that has never read its teams cannot fill a new one before the server has founded it.
-    await poll('the teams', () => device.shown.snapshot().isKnown, 600_000)
     const team = await patiently(() => device.teams.found(`The firm of ${name}`))
     const user: User = {
       name,

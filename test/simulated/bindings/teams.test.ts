@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { aboutId, teamListOf } from '../../../src/bindings/teams/stored.ts'
 import { limitReserveBytesMin } from '../../../src/core/limits.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
-import { markRestored } from '../../../src/support/restore-mark.ts'
+import { lastRestore, markRestored } from '../../../src/support/restore-mark.ts'
 import { ada } from '../../setup/cast.ts'
 import { inRealm, installRealms } from '../day/realm.ts'
 import { Scene } from '../day/scene.ts'
@@ -70,5 +70,22 @@ test("a back end's call that is cut off is finished, although nobody repeats it"
     await scene.pass(30_000)
     expect(await roleOfBob()).toBeUndefined()
     next.stop()
+  })
+})
+
+test("deploys that restore the stream's end keep a user's right to found, and doubt no earlier team", async () => {
+  const cluster = await guardedCluster(1)
+  await cluster.ask(ada, async peer => {
+    const teams = serveTeams(peer, rules, { renew: async () => undefined })
+    onTestFinished(() => teams.stop())
+    const before = await teams.grantsOf('ann')
+    for (const backupAtMs of [1000, 5000])
+      await markRestored(peer, { backupAtMs, isEndOfStream: true })
+    expect(await teams.grantsOf('ann')).toEqual(before)
+    expect(await lastRestore(peer)).toMatchObject({ backupAtMs: 1000, teamsAtMs: 5000 })
+    await markRestored(peer, { backupAtMs: 3000 })
+    await markRestored(peer, { backupAtMs: 9000, isEndOfStream: true })
+    expect(await teams.grantsOf('ann')).not.toEqual(before)
+    expect(await lastRestore(peer)).not.toHaveProperty('teamsAtMs')
   })
 })
