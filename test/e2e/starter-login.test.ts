@@ -38,10 +38,10 @@ const smtp = new SMTPServer({
     done(password === 'p@ss' ? null : refusal(535), { user: username }),
   onRcptTo: ({ address }, _, done) =>
     done(isBusy ? refusal(451) : address.startsWith('typo') ? refusal(550) : null),
-  onData: (stream, _, done) =>
+  onData: (stream, _, accept) =>
     void text(stream).then(raw => {
       mails.push(raw.replaceAll('=\r\n', '').replaceAll('=3D', '='))
-      done()
+      accept()
     })
 }).on('error', () => {})
 

@@ -28,7 +28,7 @@ export function Account({ session, setDeleting }: Props) {
     work
       .then(
         () => done,
-        ({ message }: Error) => message
+        (error: unknown) => (error as Error).message
       )
       .then(setNotice)
 

@@ -68,8 +68,8 @@ export async function openLogin(mesh: Mesh) {
     hooks: {
       // This comes before the search for the address, so a stranger learns of no account.
       before: createAuthMiddleware(async request => {
-        if (request.path === '/sign-up/email')
-          await admit(mesh, String(request.body?.email), request)
+        const { email } = Object(request.body) as { email?: string }
+        if (request.path === '/sign-up/email') await admit(mesh, String(email), request)
       }),
       after: createAuthMiddleware(async ({ context }) => {
         const user = context.newSession?.user
