@@ -101,6 +101,7 @@ interface Caller {
  * The function always has all `Facts`. A test that calls it by hand may leave out the `Later` ones,
  * which 0.3.0 did not have. Inside the function `Side` is any object, so the first branch holds.
  * Overloads would not do: the function would get the union of their parameters, which has no `step`.
+ * `startJob` has a parameter of its own, because a caller of 0.5.0 may name `Side`.
  */
 type Given<Facts, Later extends keyof Facts, Side> = Side extends { readonly isCaller?: never }
   ? Facts
@@ -128,9 +129,9 @@ export interface ActionDefinition<
    *
    * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
    */
-  apply<Side extends object = Caller>(
+  apply<Side extends object = Caller, SideOfJobs extends object = Caller>(
     plan: NoInfer<Plan>,
-    applying: Given<Applying & StartingJobs, 'step' | 'startJob', Side>
+    applying: Given<Applying, 'step', Side> & NoInfer<Given<StartingJobs, 'startJob', SideOfJobs>>
   ): unknown
 }
 
