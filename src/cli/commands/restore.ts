@@ -43,7 +43,7 @@ export const restoreCommand: Command = {
     ['dynamesh restore shop.backup --stale restore', 'all of it, whatever its age'],
     ['dynamesh restore my-app.tar.gz --data data', 'a whole app, into an empty folder'],
     ['dynamesh restore --check --data data', 'can the continuous backup be restored?'],
-    ["dynamesh restore --at '2 hours ago' --data data", 'a whole app as it was then']
+    ['dynamesh restore --at 2027-03-01T14:30Z --data data', 'a whole app as it was then']
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('FILE') ?? ''

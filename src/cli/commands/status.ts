@@ -76,7 +76,7 @@ function warningRows(
   if (!isLoneApp) return rows
   const advice = backup
     ? 'The backup has the other.'
-    : 'Backups are the only other copy: set DYNAMESH_BACKUP.'
+    : 'Backups are the only other copy: set DYNAMESH_BACKUP, or run "dynamesh backup".'
   return [
     ['copies', `one, on this machine. ${advice}`],
     ...rows.filter(([, warning]) => !warning.startsWith('Only 1 member stores data'))
