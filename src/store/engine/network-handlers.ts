@@ -76,23 +76,27 @@ export function handlers(
     const ageMs = Math.max(Math.ceil(platform.clock.wallMs() - backupAtMs), 1)
     return { restoredAtMs: atMs, backupAgeMs: backupAtMs && ageMs, teamsLeadMs }
   }
+  const ownHello = (guest: PeerId | undefined, isForwarded: boolean): Uint8Array => {
+    const [member, time] = [ringPeer.membership.record, ringPeer.time]
+    if (member === undefined)
+      throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
+    const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined
+    // A gateway has told its client the members, but may not know of a restore.
+    const members =
+      greeting === undefined || isForwarded ? [] : membersFor(greeting, ringPeer.membership.shared)
+    return seal.close(
+      ringPeer.self,
+      encodeHello(configuration, {
+        member,
+        timeMs: time.latestMs,
+        members,
+        ...restoreFor(greeting)
+      })
+    )
+  }
   return {
-    hello: guest => {
-      const [member, time] = [ringPeer.membership.record, ringPeer.time]
-      if (member === undefined)
-        throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
-      const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined
-      const members = greeting === undefined ? [] : membersFor(greeting, ringPeer.membership.shared)
-      return seal.close(
-        ringPeer.self,
-        encodeHello(configuration, {
-          member,
-          timeMs: time.latestMs,
-          members,
-          ...restoreFor(greeting)
-        })
-      )
-    },
+    hello: guest => ownHello(guest, false),
+    helloForwarded: client => ownHello(client, true),
     admit: (peer, hello) => admit(peer, hello, false),
     admitForwarded: (peer, hello) => admit(peer, hello, true),
     heard: peer => driver.step(() => ringPeer.detector.heard(peer)),

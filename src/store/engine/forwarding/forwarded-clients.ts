@@ -68,7 +68,7 @@ export class ForwardedClients {
   /** A hello comes again if the answer was lost. */
   #greeted(client: PeerId, way: Way, isOpen: boolean, hello: Uint8Array): void {
     const { handlers, ringPeer, network, direct } = this.#parts
-    if (isOpen) return void this.#post(client, way, 'hello', handlers.hello())
+    if (isOpen) return void this.#post(client, way, 'hello', handlers.helloForwarded(client))
     if (!ringPeer.isDurable(way.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
       return void this.#post(client, way, 'closed', noBytes)
     this.close(client)
@@ -79,7 +79,7 @@ export class ForwardedClients {
     }
     this.#ways.set(client, way)
     ringPeer.gate.forwarded.add(client)
-    this.#post(client, way, 'hello', handlers.hello())
+    this.#post(client, way, 'hello', handlers.helloForwarded(client))
     handlers.connected(client)
   }
 

@@ -12,6 +12,8 @@ import type { JoiningNetwork } from '../../runtime/platform.ts'
 export interface PeerHandlers extends NetworkHandlers {
   /** Like `admit`, for a hello that a gateway has forwarded. */
   admitForwarded(peer: PeerId, hello: Uint8Array): Admission
+  /** The answer to that hello. */
+  helloForwarded(client: PeerId): Uint8Array
   /** Something has come from this member that the protocol does not see. */
   heard(peer: PeerId): void
   /** Runs a step of the protocol that may change whom it reaches. */
