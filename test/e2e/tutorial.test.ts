@@ -274,7 +274,10 @@ test('on the folder of development, production has no sample user, and a strange
   mkdirSync(join(app, 'page/public/icons'), { recursive: true })
   writeFileSync(join(app, 'page/public/icons/my logo, ü #1+2%.txt'), 'logo')
   writeFileSync(join(app, 'page/public/lesson.wav'), silence(400))
-  followCode(app, stepsOf('docs/guides/passwords.md'))
+  followCode(
+    app,
+    stepsOf('docs/guides/passwords.md').filter(({ file }) => file !== '')
+  )
   await serve(commandsOf(7))
   expect((await getAs(ada.page, `${url}/mesh/session`)).status()).toBe(401)
   expect((await fetch(`${url}/login/ada`)).status).toBe(404)
