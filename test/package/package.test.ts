@@ -431,7 +431,7 @@ describe('the declarations of', () => {
   const entries = Object.entries(exports).filter(
     ([path]) => !path.endsWith('.json') && !path.startsWith('./carried/')
   )
-  const needsNodejsTypes = ['./http', './level', './server']
+  const needsNodejsTypes = ['./better-auth', './http', './level', './server']
   const resolutions = { 'Node.js': ['--module', 'nodenext'], 'a bundler': ['--module', 'preserve'] }
 
   // Each entry is compiled alone, because a library that one of them names is there for all.
@@ -445,6 +445,8 @@ describe('the declarations of', () => {
     '$specifier compile for $user with the libraries es2023 and dom, and without skipLibCheck',
     ({ path, specifier, flags }) => {
       project.save('entry.mts', `export * from '${specifier}'`)
+      // Better Auth's own declarations import this module of Bun.
+      project.save('bun.d.ts', "declare module 'bun:sqlite' { export class Database {} }")
       const typeRoots = needsNodejsTypes.includes(path)
         ? ['--typeRoots', join(projectFolder, 'node_modules', '@types')]
         : []
@@ -459,7 +461,13 @@ describe('the declarations of', () => {
         'es2023,dom'
       ]
       expect(
-        run(project.folder, tool('tsc'), [...strict, ...flags, ...typeRoots, 'entry.mts'])
+        run(project.folder, tool('tsc'), [
+          ...strict,
+          ...flags,
+          ...typeRoots,
+          'entry.mts',
+          'bun.d.ts'
+        ])
       ).toMatchObject({ stdout: '', exitCode: 0 })
     }
   )

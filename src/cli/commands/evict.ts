@@ -43,7 +43,7 @@ export const evictCommand: Command = {
   run: async (invocation, terminal) => {
     const name = invocation.argument('PEER')
     if ((name === undefined) !== invocation.switch('dead'))
-      throw usageError('Write either "dynamesh evict PEER" or "dynamesh evict --dead".')
+      throw usageError('evict needs PEER or --dead, and not both. Usage: dynamesh evict PEER')
     const [result, plan] = await withAccess(invocation, terminal, async access =>
       evict(
         access,
