@@ -80,9 +80,9 @@ export class DeliveredWrites {
     // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
     // from her, and his only on top of hers.
     const isChecked = this.#parts.tickets?.isChecked === true && !entry.isOfInbox
-    if (receipt.isSpareCopy && isChecked && !wasRepetition && !isDeleted(record)) return
+    if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
-    if (mayNotBeBackedUp(this.#parts, entry) && !wasRepetition && !isDeleted(record)) return
+    if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return
     // The write is superseded, so a spare copy of it saves nothing.
     receipt.isSpareCopy = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry

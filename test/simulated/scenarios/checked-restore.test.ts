@@ -87,3 +87,28 @@ test.each([1, 12])(
     expect(await read(server)).toEqual({ address: 'Elm 1', notes: `tap ${edits}` })
   }
 )
+
+test.each([1, 12])(
+  'a device that has missed its acknowledgement keeps its spare copy under %i later edits',
+  async edits => {
+    const { cluster, judge, read, ada, ben } = await firm()
+    const restore = backUp(cluster, server)
+    cluster.withholds = ({ message }) => message.type === 'put-result'
+    await cluster.ask(ada, peer => jobs(peer).put('1', { address: 'Elm 1', notes: '' }))
+    cluster.crash(ada)
+    cluster.withholds = () => false
+    for (let at = 1; at <= edits; at++)
+      await cluster.ask(ben, peer =>
+        jobs(peer).update('1', old => old && { ...old, notes: `tap ${at}` })
+      )
+    const whole = { address: 'Elm 1', notes: `tap ${edits}` }
+    await cluster.restart(ada)
+    await cluster.run(60_000)
+    expect(await read(ada)).toEqual(whole)
+
+    await restore([ada, ben], peer => checkWrites(peer, judge))
+    for (const device of [ada, ben]) await cluster.restart(device)
+    await cluster.run(60_000)
+    expect(await read(server)).toEqual(whole)
+  }
+)
