@@ -80,9 +80,6 @@ async function changeModel(blocks: readonly Step[]): Promise<void> {
         () => false
       )
     )
-  // A hot update may draw with a new context for a moment, before the page is loaded again.
-  for (const { complaints } of [ada, ben])
-    complaints.push(...complaints.splice(0).filter(text => !text.includes("'useShownTeam(...)'")))
 }
 
 async function logIn(user: string, link = url): Promise<TaskWindow> {

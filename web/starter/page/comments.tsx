@@ -3,7 +3,7 @@ import type { Entry } from 'dynamesh'
 import { authorOf, ownId } from 'dynamesh/teams'
 import { ask, TextForm } from './controls.tsx'
 import { reasonOf } from './problems.tsx'
-import { useShownTeam } from './team.tsx'
+import { useShownTeam } from './shown-team.ts'
 
 type Props = { task: string; comments: Entry<{ task: string; text: string }>[] }
 

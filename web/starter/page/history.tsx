@@ -3,7 +3,7 @@ import type { HistoryLine } from 'dynamesh/teams'
 import { useHistory } from 'dynamesh/teams/react'
 import { useState } from 'react'
 import type { Task } from '../model.ts'
-import { useShownTeam } from './team.tsx'
+import { useShownTeam } from './shown-team.ts'
 
 export function History({ task }: { task: string }) {
   const { team, nameOf } = useShownTeam()

@@ -4,7 +4,7 @@ import { useState } from 'react'
 import { model, type Role } from '../model.ts'
 import { ask } from './controls.tsx'
 import { linkOf } from './invitation.tsx'
-import { useShownTeam } from './team.tsx'
+import { useShownTeam } from './shown-team.ts'
 
 const inMb = (bytes = Infinity) => (bytes / 1e6).toFixed(1)
 

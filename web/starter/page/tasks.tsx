@@ -8,7 +8,7 @@ import { mayTake, type Task } from '../model.ts'
 import { Comments } from './comments.tsx'
 import { TextForm } from './controls.tsx'
 import { History } from './history.tsx'
-import { useShownTeam } from './team.tsx'
+import { useShownTeam } from './shown-team.ts'
 
 export function Tasks() {
   const { team, rows } = useShownTeam()

@@ -1,23 +1,11 @@
 /** Gives all components inside it the team that is shown, and the names of its members. */
 import { useEntries } from 'dynamesh/react'
-import { authorOf, ownId, type EarlyTeamOf } from 'dynamesh/teams'
-import { createContext, use, useEffect, useEffectEvent, type PropsWithChildren } from 'react'
-import { nameLengthMax, type FirstRows, type model } from '../model.ts'
-import type { AppSession } from '../server/rules.ts'
+import { authorOf, ownId } from 'dynamesh/teams'
+import { useEffect, useEffectEvent, type PropsWithChildren } from 'react'
+import { nameLengthMax } from '../model.ts'
+import { TeamContext, type TeamProps } from './shown-team.ts'
 
-interface Props {
-  team: EarlyTeamOf<typeof model>
-  ownName: string | undefined
-  /** Until it has opened, the team has no collections, and the app shows the `rows` of its HTML. */
-  session: AppSession | undefined
-  rows: FirstRows | undefined
-}
-type Shown = Props & { nameOf: (user: string | undefined) => string }
-
-const Context = createContext<Shown | undefined>(undefined)
-export const useShownTeam = () => use(Context) as Shown
-
-export function ShownTeam({ children, ...props }: PropsWithChildren<Props>) {
+export function ShownTeam({ children, ...props }: PropsWithChildren<TeamProps>) {
   const { team, ownName, session, rows } = props
   const { entries, isKnown } = useEntries(team.names, { initial: rows?.names })
   const names = new Map(entries.map(({ id, value }) => [authorOf(id), value]))
@@ -34,5 +22,5 @@ export function ShownTeam({ children, ...props }: PropsWithChildren<Props>) {
     if (session && ownName && isReady) tell(session.user, ownName)
   }, [session, ownName, isReady])
 
-  return <Context value={{ ...props, nameOf }}>{children}</Context>
+  return <TeamContext value={{ ...props, nameOf }}>{children}</TeamContext>
 }
