@@ -1,6 +1,5 @@
 /** `dynamesh export`: writes entries as JSON lines or CSV. */
 import { stat } from 'node:fs/promises'
-import { extname } from 'node:path'
 import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
 import { counted } from '../../core/text/counted.ts'
 import { printableJson } from '../../support/escape.ts'
@@ -44,7 +43,7 @@ export const exportCommand: Command = {
   examples: [
     ['dynamesh export tasks.jsonl --collection tasks --model model.ts --data data', 'into a file'],
     [
-      'dynamesh export tasks.csv --team firm --collection tasks --model model.ts',
+      'dynamesh export tasks.csv --format csv --team firm --collection tasks --model model.ts',
       'for a spreadsheet'
     ],
     ['dynamesh export ada.jsonl --user ada --own-entries --model model.ts', 'all of one user'],
@@ -57,6 +56,8 @@ export const exportCommand: Command = {
       throw usageError('Say what to export, with --list, --collection, --team or --user.')
     const name = invocation.argument('FILE') ?? '-'
     const csv = csvChoicesOf(invocation, name)
+    if (/\.[ct]sv$/i.test(name) && !invocation.has('format') && !invocation.switch('json'))
+      terminal.note(`warning: ${name} gets JSON lines. For a table, add --format csv.`)
     const table = csv && new Table({ list: selection.list, fieldOf: fieldsOf(model) }, csv)
     const file = name === '-' ? undefined : namedPath(terminal, name)
     const found = file === undefined ? undefined : await unlessMissing(stat(file))
@@ -101,14 +102,11 @@ export const exportCommand: Command = {
 /** `undefined` for JSON lines. */
 function csvChoicesOf(invocation: Invocation, name: string): FileChoices | undefined {
   const choices = fileChoicesOf(invocation)
-  const ending = extname(name).toLowerCase()
-  const format = choices.format ?? (['.csv', '.tsv'].includes(ending) ? 'csv' : 'json')
+  const format = choices.format ?? 'json'
   if (format === 'json' && (choices.separator ?? choices.decimal) !== undefined)
     throw usageError('--separator and --decimal are for CSV. Add --format csv.')
   if (format === 'json') return undefined
   if (!invocation.has('list') && !invocation.has('collection'))
-    throw usageError(
-      'A table holds one collection. Name it with --collection, or add --format json.'
-    )
-  return { ...choices, separator: choices.separator ?? (ending === '.tsv' ? '\t' : ',') }
+    throw usageError('A table holds one collection. Name it with --collection.')
+  return { ...choices, separator: choices.separator ?? (/\.tsv$/i.test(name) ? '\t' : ',') }
 }

@@ -83,7 +83,7 @@ export const importCommand: Command = {
       }
       const [options, signal] = [bulkOptions(invocation, terminal), terminal.interrupted]
       const erased = new ErasedUsers(access, options)
-      const teams = model && !isForAnyTeam ? new KnownTeams(access, model, signal) : undefined
+      const teams = model && !isForAnyTeam ? new KnownTeams(access, model) : undefined
       const importing = { access, options, terminal, formats, selection, erased, teams, name }
       await withFile(typed, terminal, path =>
         run(invocation, {

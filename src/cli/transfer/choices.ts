@@ -29,11 +29,7 @@ export interface ImportChoices extends FileChoices {
 }
 
 export const exportFlags: Flags = {
-  format: {
-    kind: 'text',
-    value: 'NAME',
-    help: 'csv or json. Default: csv if FILE ends in .csv or .tsv, and else json.'
-  },
+  format: { kind: 'text', value: 'NAME', help: 'csv or json. Default: json.' },
   separator: {
     kind: 'text',
     value: 'NAME',

@@ -42,6 +42,11 @@ export class ImportFile {
     this.#reader = new RowReader(source.rules, source.choices)
   }
 
+  /** It is known once the first record has been read. */
+  get isCsv(): boolean {
+    return this.#header !== undefined
+  }
+
   /** What was taken for granted, or left out, in the records that have been read. */
   get warnings(): readonly string[] {
     const { unknown, values } = this.#reader
@@ -91,7 +96,7 @@ export class ImportFile {
     const { choices, rules } = this.#source
     const reader = this.#reader
     let count = 0
-    if ((choices.format ?? (await this.#format())) === 'json') {
+    if ((await this.#format()) === 'json') {
       for await (const place of recordTexts(this.#bytes(), choices.encoding)) {
         const number = ++count
         yield [place, () => reader.fromJson(place.text, number)]
@@ -116,7 +121,8 @@ export class ImportFile {
   }
 
   async #format(): Promise<'csv' | 'json'> {
-    const { name } = this.#source
+    const { name, choices } = this.#source
+    if (choices.format !== undefined) return choices.format
     let bytes = Buffer.alloc(0)
     for await (const chunk of this.#bytes())
       if ((bytes = Buffer.concat([bytes, chunk])).length >= startBytes) break

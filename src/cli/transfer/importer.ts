@@ -67,7 +67,10 @@ export async function checkFile(importing: Importing): Promise<Pass> {
     problems,
     count => `checking: ${count} records`,
     async (step, writes) => {
-      await importing.teams?.mustHave(writes.map(({ key }) => key))
+      await importing.teams?.mustHave(
+        writes.map(({ key }) => key),
+        importing.file.isCsv
+      )
       for (const { record } of step) numbers.add(record.key)
       return true
     }

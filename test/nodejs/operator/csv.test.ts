@@ -239,6 +239,21 @@ test('without defineModel, the id of a JSON row fills no field of a similar name
   expect((await run(['export'])).text).toMatch(/"value":\{"id":"b"\}.*"value":\{"id":""\}/s)
 })
 
+test('a script of 0.5.0 fills a team before it founds it, and exports JSON under any name', async () => {
+  const { data, folder } = await firm()
+  await writeFile(
+    join(folder, 'old.mjs'),
+    `import { record, text } from 'dynamesh'
+    export const collections = { old: { of: record({ title: text() }) } }
+    export const rules = { roles: { admin: { old: 'write', members: 'manage' } } }`
+  )
+  const { run } = commands(folder, ['--data', data, '--model', 'old.mjs', '--list', 'old:later'])
+  expect((await run(['import', '-'], { stdin: 'id,title\na,b' })).stderr).toContain('No team has')
+  expect((await run(['import', '-'], { stdin: '{"id":"a","title":"b"}' })).code).toBe(0)
+  expect((await run(['export', 'old.csv'])).stderr).toContain('--format csv')
+  expect(JSON.parse(await readFile(join(folder, 'old.csv'), 'utf8'))).toMatchObject({ id: 'a' })
+})
+
 test('a null in an export stays, where that of a plain row gives the default', async () => {
   const { imported } = await firm()
   expect(await imported('{"id":1,"value":{"unit":null}}\n{"id":2,"unit":null}')).toMatchObject({
@@ -274,7 +289,7 @@ test('an exported table runs no formula, and comes back as it was', async () => 
   ] as const) {
     const selected = ['--team', 'firm', '--collection', name]
     const before = await run(['export', ...selected])
-    await ok('export', file, ...selected, ...flags)
+    await ok('export', file, '--format', 'csv', ...selected, ...flags)
     await team[name].clear({ groups: ['old'] })
     await ok('import', file, ...selected)
     expect((await run(['export', ...selected])).text).toBe(before.text)
@@ -306,7 +321,10 @@ test('an exported table runs no formula, and comes back as it was', async () => 
     'some values in "title", "unit"'
   )
   await peer.put(['raw', 'a'], null, Uint8Array.of(255))
-  expect(await ok('export', 'raw.csv', '--list', 'raw')).toMatchObject({ entries: 0, leftOut: 1 })
+  expect(await ok('export', 'raw.csv', '--format', 'csv', '--list', 'raw')).toMatchObject({
+    entries: 0,
+    leftOut: 1
+  })
 })
 
 test('the apostrophes against formulas can be taken off any text', () => {
