@@ -37,6 +37,7 @@ const lookMs = 1000
 const reportEveryMs = 5000
 /** Lines at a time in one collection. A user's read of a list waits behind their scans. */
 const linesAtOnce = 16
+const fresh = { notesMax: 256, bytesMax: 4096 }
 const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
@@ -49,6 +50,8 @@ export class Worker {
   readonly #lines: Lanes
   /** The last item of a lane that has passed there. A read from it on meets few tombstones. */
   readonly #recorded = new RecentMap<string, string>(16_384)
+  /** Small notes as the feed has just shown them. The only server need not read those again. */
+  readonly #fresh = new RecentMap<string, Found>(fresh.notesMax)
   /** A hook must not tell anybody of a change that a restore would lose. */
   readonly #backedUp = new Map<string, Promise<void>>()
   readonly #calls: Lanes
@@ -208,7 +211,7 @@ export class Worker {
       const item = entry.itemText ?? ''
       if (list !== stuckList) {
         if (entry.values.length === 0) this.#remove(item)
-        else if (isChange(item)) this.#overflow.offer(item)
+        else if (isChange(item)) this.#tookChange(item, entry)
         else this.#calls.add(laneOf(item), item)
       } else if (item.startsWith(jobSenderPrefix)) {
         const news = this.#parts.stuck.took(item, entry)
@@ -218,6 +221,11 @@ export class Worker {
     if (!isCurrent || this.#loaded.has(list)) return
     this.#loaded.add(list)
     this.#lookAgain()
+  }
+
+  #tookChange(item: string, found: Found): void {
+    if (found.values.every(({ length }) => length <= fresh.bytesMax)) this.#fresh.set(item, found)
+    this.#overflow.offer(item)
   }
 
   #reset(list: string): void {
@@ -242,6 +250,7 @@ export class Worker {
   #remove(item: string): void {
     for (const lanes of [this.#lines, this.#calls]) lanes.remove(laneOf(item), item)
     this.#backedUp.delete(item)
+    this.#fresh.take(item)
   }
 
   async #record({ items }: Lane): Promise<number | void> {
@@ -249,6 +258,9 @@ export class Worker {
     const { owners } = this.#parts.peer.place(keyOf(first))
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) await this.#recordUpTo(first)
     if (!items.has(first)) return undefined
+    const shown = this.#fresh.take(first)
+    if (shown !== undefined && owners.length === 1 && owners[0] === this.#parts.peer.peerId)
+      return this.#recordOne(first, shown)
     const read = await this.#read(first)
     return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
   }
