@@ -20,6 +20,7 @@ import { bytesOf } from '../terminal/backup-file.ts'
 import { confirm, confirmFlags } from '../invocation/confirm.ts'
 import { namedPath, reason } from '../terminal/named-file.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { CheckedWrites } from '../transfer/checked-writes.ts'
 import { importChoicesOf, importFlags } from '../transfer/choices.ts'
 import { ImportFile } from '../transfer/import-file.ts'
 import { checkFile, writeFile, type Importing, type Pass } from '../transfer/importer.ts'
@@ -85,9 +86,11 @@ export const importCommand: Command = {
       const erased = new ErasedUsers(access, options)
       const teams = model && !isForAnyTeam ? new KnownTeams(access, model) : undefined
       const importing = { access, options, terminal, formats, selection, erased, teams, name }
+      await using checked = invocation.switch('dry-run') ? undefined : await CheckedWrites.open()
       await withFile(typed, terminal, path =>
         run(invocation, {
           ...importing,
+          checked,
           file: new ImportFile({ path, name, rules, choices, signal })
         })
       )
@@ -113,7 +116,7 @@ async function run(invocation: Invocation, importing: Importing): Promise<void> 
   if (changed > 0 && isShown) terminal.note(pass.examples.join('\n'))
   if (changed > 0 && !isDry)
     await confirm(invocation, terminal, `Change ${counted(changed, 'entry', 'entries')}?`)
-  if (added + changed > 0 && !isDry) pass = await writeFile(importing, added + changed + unchanged)
+  if (added + changed > 0 && !isDry) pass = await writeFile(importing, pass.counts)
   await report(invocation, importing, pass)
 }
 
@@ -139,7 +142,7 @@ async function report(
   if (!durable) terminal.note(notDurable)
 }
 
-/** The file is read twice, so what comes through a pipe is saved first. */
+/** The file may be read twice, so what comes through a pipe is saved first. */
 async function withFile(
   name: string,
   terminal: Terminal,

@@ -1,6 +1,6 @@
 /**
- * Reads a file twice: to check it against the model and the cluster, and then to write it. Each
- * record is compared with what its key has, so a second run writes only what the first has left.
+ * Checks a whole file against the model and the cluster, and then writes it. Each record
+ * is compared with what its key has, so a second run writes only what the first has left.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -17,6 +17,7 @@ import { isSelected, type Selection } from '../entries/selection.ts'
 import { partlyDone } from '../outcome/partly-done.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { BadRecords } from './bad-records.ts'
+import type { CheckedWrites } from './checked-writes.ts'
 import type { ImportFile, Placed } from './import-file.ts'
 import type { KnownTeams } from './known-teams.ts'
 import { writesOf } from './record-writes.ts'
@@ -33,6 +34,9 @@ export interface Importing {
   readonly teams: KnownTeams | undefined
   readonly erased: ErasedUsers
   readonly selection: Selection | undefined
+  readonly checked: CheckedWrites | undefined
+  /** If given, only the keys with these numbers are imported. */
+  readonly only?: ReadonlySet<number>
 }
 
 export interface ImportCounts {
@@ -72,6 +76,7 @@ export async function checkFile(importing: Importing): Promise<Pass> {
         importing.file.isCsv
       )
       for (const { record } of step) numbers.add(record.key)
+      await importing.checked?.add(writes)
       return true
     }
   )
@@ -81,21 +86,66 @@ export async function checkFile(importing: Importing): Promise<Pass> {
   return pass
 }
 
-export async function writeFile(importing: Importing, total: number): Promise<Pass> {
-  const { access, options, name } = importing
-  const problems = new BadRecords(name)
+/** `counts` are those of the check. */
+export async function writeFile(importing: Importing, counts: ImportCounts): Promise<Pass> {
+  const { checked } = importing
   try {
-    const pass = await eachStep(
-      importing,
-      problems,
-      count => `importing: ${count} of ${total} records`,
-      async (_step, writes) => (await access.putMany(writes, options)).durable
-    )
-    if (!problems.isEmpty) throw problems.error('The file or the data has changed since the check.')
-    return pass
+    return await (counts.changed === 0 && checked?.isWhole === true
+      ? writeAsChecked(importing, checked, counts)
+      : writeAnew(importing, counts.added + counts.changed + counts.unchanged))
   } catch (error) {
     throw partlyDone(error, 'import')
   }
+}
+
+/** Reads the file again, and compares each record with what its key has now. */
+async function writeAnew(importing: Importing, total: number): Promise<Pass> {
+  const { access, options, name } = importing
+  const problems = new BadRecords(name)
+  const pass = await eachStep(
+    importing,
+    problems,
+    count => `importing: ${count} of ${total} records`,
+    async (_step, writes) => (await access.putMany(writes, options)).durable
+  )
+  if (!problems.isEmpty) throw problems.error('The file or the data has changed since the check.')
+  return pass
+}
+
+/** For new entries. If a user has added one of them since the check, its write is made anew. */
+async function writeAsChecked(
+  importing: Importing,
+  checked: CheckedWrites,
+  counts: ImportCounts
+): Promise<Pass> {
+  const { access, options, erased, terminal } = importing
+  const outdated = new Set<number>()
+  let [count, durable] = [0, true]
+  await sideBySide(checked.steps(), terminal, async writes => {
+    mustGoOn(terminal)
+    const keys = writes.map(({ key }) => key)
+    const [isErased, valid] = [await erased.had(keys), [] as KeyWrite[]]
+    let index = 0
+    for await (const { siblings } of currentKeys(access, keys, options)) {
+      const write = writes[index] as KeyWrite
+      const hasExpired = (write.expiresAt ?? Infinity) <= Date.now()
+      if (isErased[index++] === true || hasExpired || siblings.length > 0)
+        outdated.add(numberOf(write.key))
+      else valid.push(write)
+    }
+    if (!(await access.putMany(valid, options)).durable) durable = false
+    terminal.redraw(`importing: ${(count += valid.length)} of ${counts.added} records`)
+  })
+  if (outdated.size === 0) return { counts, examples: [], durable }
+  const rest = await writeAnew({ ...importing, only: outdated }, outdated.size)
+  rest.counts.added += counts.added - outdated.size
+  rest.counts.unchanged += counts.unchanged
+  rest.counts.ofErasedUsers += counts.ofErasedUsers
+  return { ...rest, durable: durable && rest.durable }
+}
+
+function mustGoOn({ interrupted }: Terminal): void {
+  if (interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted.')
 }
 
 async function eachStep(
@@ -106,14 +156,22 @@ async function eachStep(
 ): Promise<Pass> {
   const counts = { added: 0, changed: 0, unchanged: 0, leftOut: 0, ofErasedUsers: 0 }
   const pass: Pass = { counts, examples: [], durable: true }
-  const running: Promise<void>[] = []
-  const run = async (step: readonly Placed[]): Promise<void> => {
+  await sideBySide(stepsOf(importing, problems, counts), importing.terminal, async step => {
     const isDurable = await take(step, await writesOfStep(importing, step, pass, problems))
     pass.durable &&= isDurable
     importing.terminal.redraw(progress(counts.added + counts.changed + counts.unchanged))
-  }
+  })
+  return pass
+}
+
+async function sideBySide<Step>(
+  steps: AsyncIterable<Step>,
+  terminal: Terminal,
+  run: (step: Step) => Promise<void>
+): Promise<void> {
+  const running: Promise<void>[] = []
   try {
-    for await (const step of stepsOf(importing, problems, counts)) {
+    for await (const step of steps) {
       const work = run(step)
       // Its failure is thrown when its turn comes.
       work.catch(() => undefined)
@@ -122,9 +180,8 @@ async function eachStep(
     await Promise.all(running)
   } finally {
     await Promise.allSettled(running)
-    importing.terminal.redraw('')
+    terminal.redraw('')
   }
-  return pass
 }
 
 async function writesOfStep(
@@ -158,18 +215,19 @@ async function writesOfStep(
 }
 
 async function* stepsOf(
-  { file, selection, terminal }: Importing,
+  { file, selection, terminal, only }: Importing,
   problems: BadRecords,
   counts: Pick<ImportCounts, 'leftOut'>
 ): AsyncIterable<readonly Placed[]> {
   let [step, characters] = [[] as Placed[], 0]
   for await (const { record, place } of file.records(problems)) {
-    if (terminal.interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted.')
+    mustGoOn(terminal)
     const hasExpired = (record.expiresAt ?? Infinity) <= Date.now()
     if (hasExpired || (selection !== undefined && !isSelected(selection, record.key))) {
       counts.leftOut++
       continue
     }
+    if (only?.has(numberOf(record.key)) === false) continue
     characters += place.text.length
     if (step.push({ record, place }) < recordsPerStep && characters < charactersPerStep) continue
     yield step

@@ -3,9 +3,10 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Doc } from 'yjs'
 import { EntryFormat, siblingOf } from '../../../src/cli/entries/entry-format.ts'
+import { CheckedWrites } from '../../../src/cli/transfer/checked-writes.ts'
 import { recordTexts, type RecordText } from '../../../src/cli/transfer/record-texts.ts'
 import { counter } from '../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
@@ -48,6 +49,31 @@ test('a collection goes from an app to a ring, with all that its lists hold', as
   await again.caughtUp()
   await again.stop()
   expect(copy.getText().toJSON()).toBe('Soup')
+})
+
+test('an entry that a user adds after the check is edited, and its counter is not doubled', async () => {
+  const { peer, run } = await book()
+  const afterCheck = vi.spyOn(CheckedWrites.prototype, 'steps')
+  afterCheck.mockImplementation(async function* (this: CheckedWrites) {
+    afterCheck.mockRestore()
+    await expensesOf(peer).put('b', { ...paint, likes: 2 })
+    yield* this.steps()
+  })
+  const stdin = '{"id":"a","likes":3}\n{"id":"b","likes":3}'
+  expect((await run(intoExpenses, { stdin })).text).toContain('1 added, 1 changed, 0 unchanged')
+  expect(await contentsOf(expensesOf(peer))).toMatchObject({
+    a: { likes: 3 },
+    b: { ...paint, likes: 3 }
+  })
+})
+
+test('a file is imported without a temporary folder too', async () => {
+  const { peer, folder, ok } = await book()
+  await writeFile(join(folder, 'in.jsonl'), '{"id":"a","likes":3}')
+  vi.stubEnv('TMPDIR', join(folder, 'missing'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await ok('import', 'in.jsonl', '--list', 'expenses', ...withModel)
+  expect(await contentsOf(expensesOf(peer))).toMatchObject({ a: { likes: 3 } })
 })
 
 test('an export decrypts only with the model, and asks before it replaces a file', async () => {
