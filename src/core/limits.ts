@@ -548,7 +548,7 @@ export const backupBlockCopiesMax = 128
 export const backupBlockBytes: number = 256 * 1024
 /** Changes in memory while a continuous backup's bucket is away; past it a new base is sent later. */
 export const streamUnsentBytesMax: number = 64 * 1024 * 1024
-/** Changes after a continuous backup's base, which a restore holds in memory; then a new base is sent. */
+/** Changes after a continuous backup's base, which a restore puts into a temporary file; then a new base is sent. */
 export const streamLogBytesMax: number = 512 * 1024 * 1024
 /** Bytes from which an object of a continuous backup is merged no further. */
 export const streamObjectBytes: number = 4 * 1024 * 1024

@@ -89,7 +89,8 @@ export class Moment {
     if (this.#reading.atMs === undefined) return
     let isWhole = true
     const gap = (): void => void (isWhole = false)
-    const last = await Moment.read({ sealed: this.#reading.sealed, skipsDamage: true, gap })
+    const { sealed, newRowMap } = this.#reading
+    const last = await Moment.read({ sealed, newRowMap, skipsDamage: true, gap })
     yield* last?.blocks(key => lockOuts.some(start => key.startsWith(start))) ?? []
     if (!isWhole)
       this.#reading.gap('The later moments have a gap. Erase again whom you have erased since.')

@@ -4,8 +4,18 @@ import { names, pieceName, rowKinds, type Base, type Piece, type Row } from './f
 import { lastPieceOf, spanWith, type Listed } from './listing.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
 
+/** What a replay needs of a `Map`. Its rows may come in any order. */
+export interface RowMap extends Iterable<Row> {
+  get(key: string): Uint8Array | undefined
+  set(key: string, value: Uint8Array): unknown
+  delete(key: string): unknown
+  clear(): void
+}
+
 export interface Reading {
   readonly sealed: SealedBucket
+  /** Where the rows of the pieces wait for their base. @default a `Map` */
+  readonly newRowMap?: (() => RowMap) | undefined
   /** @default the last moment */
   readonly atMs?: number | undefined
   /** Goes on past what is damaged or missing, and tells of it as a gap. */
@@ -42,7 +52,7 @@ export class Replay {
   readonly #reading: Reading
   readonly #base: Base
   /** The last version of each row in the pieces. */
-  readonly #changed = new Map<string, Uint8Array>()
+  readonly #changed: RowMap
   /** The large values of the base's current record. */
   readonly #values = new Map<string, Uint8Array>()
   #stream: Listed
@@ -54,6 +64,7 @@ export class Replay {
       reading.gap(message)
     }
     this.#reading = { ...reading, gap }
+    this.#changed = reading.newRowMap?.() ?? new Map()
     this.#stream = stream
     this.#base = base
     this.#number = base.from
@@ -142,6 +153,7 @@ export class Replay {
     yield ofPieces(key => !key.startsWith(rowKinds.record) && !key.startsWith(rowKinds.value))
     for await (const block of this.#blocks()) yield this.#current(block)
     yield ofPieces(key => key.startsWith(rowKinds.record))
+    changed.clear()
   }
 
   *#current(block: readonly Row[]): Iterable<Row> {
@@ -151,7 +163,7 @@ export class Replay {
       else if (key.startsWith(rowKinds.record)) {
         // The newer record may still have a large value that only the base has.
         if (newer?.length !== 0) yield [key, newer ?? value]
-        this.#changed.delete(key)
+        if (newer !== undefined) this.#changed.delete(key)
         if (this.#values.size > 0) this.#values.clear()
       } else if (newer === undefined) yield [key, value]
     }

@@ -6,6 +6,7 @@ import { StoreError } from '../../../src/core/errors.ts'
 import { streamUnsentBytesMax, streamWaitMs } from '../../../src/core/limits.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
+import { SpillingRows } from '../../../src/platforms/nodejs/stream/spilling-rows.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { PublicPeer } from '../../../src/store/peer.ts'
 import { runOf } from '../../../src/store/service/direct-link.ts'
@@ -74,7 +75,9 @@ function site(given: Partial<StreamTimes> = {}) {
       return stream
     },
     restored: async (atMs?: number) => {
-      const [peer, moment] = [await startPeer(), await Moment.read({ sealed, atMs, gap: warn })]
+      // So few bytes let most restores here begin in memory, and end in the temporary file.
+      const reading = { sealed, atMs, gap: warn, newRowMap: () => new SpillingRows(1000) }
+      const [peer, moment] = [await startPeer(), await Moment.read(reading)]
       await takeInBlocks(peer, (moment as Moment).blocks())
       return peer
     }

@@ -26,6 +26,7 @@ import { sealedBucketOf } from './cipher.ts'
 import { filesOf, type SavedFile } from './file-bytes.ts'
 import type { BackupStart } from './server-backup.ts'
 import { Slots } from './slots.ts'
+import { SpillingRows } from './spilling-rows.ts'
 
 /** A moment that has been found, and whose entries and files are yet to be read. */
 export class Found {
@@ -101,7 +102,7 @@ export async function findMoment(
   backup: BackupSettings,
   wanted: Omit<Reading, 'sealed'> & { readonly cluster?: string | undefined }
 ): Promise<Found | undefined> {
-  const reading = { ...wanted, sealed: sealedBucketOf(backup) }
+  const reading = { ...wanted, sealed: sealedBucketOf(backup), newRowMap: () => new SpillingRows() }
   const cluster = (await reading.sealed.readLabel(wanted.cluster)) ?? wanted.cluster
   const moment = cluster === undefined ? undefined : await Moment.read(reading)
   return moment && new Found(cluster as string, moment, reading)
