@@ -1,8 +1,8 @@
 /**
  * `npm run bench -- app [--tabs 1000] [--seconds 15] [--entries 10000] [--into tasks|takers]`: what
  * the starter carries in one process. Its tabs open, a tenth of them edit once a second, the app is
- * deployed under them, and `dynamesh import` adds entries. `tasks` has a history, and `takers` has
- * none. Build first. For Linux.
+ * deployed under them, `dynamesh import` adds entries, and the app restores itself on an empty
+ * folder. `tasks` has a history, and `takers` has none. Build first. For Linux.
  */
 import { execFile, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,8 +11,9 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs, promisify } from 'node:util'
 import { projectFolder } from '../setup/project.ts'
+import { poll } from '../setup/scrape.ts'
 import { median } from '../setup/table.ts'
-import { Starter, type Login } from './app/starter.ts'
+import { smallHeap, Starter, type Login } from './app/starter.ts'
 import type { Orders } from './app/tabs-process.ts'
 import { teamSize } from './busy/users.ts'
 
@@ -41,6 +42,7 @@ try {
   await starter.start()
   if (tabs > 0) await measureTabs()
   if (entries > 0) await measureImport()
+  if (entries > 0) await measureRestore()
 } finally {
   for (const crowd of crowds) crowd.kill()
   await starter.stop()
@@ -72,6 +74,7 @@ async function measureImport(): Promise<void> {
   })
   await writeFile(join(starter.folder, 'all.jsonl'), lines.join('\n'))
   const words = [
+    ...smallHeap,
     join(projectFolder, 'dist/cli/main.js'),
     'import',
     'all.jsonl',
@@ -84,6 +87,26 @@ async function measureImport(): Promise<void> {
     promisify(execFile)(process.execPath, words, { cwd: starter.folder })
   )
   console.log(`  ${stdout.trim()}`)
+}
+
+/** The peak includes the whole copy that a restored app sends to its backup. */
+async function measureRestore(): Promise<void> {
+  await starter.stop()
+  await rm(join(starter.folder, 'data'), { recursive: true })
+  const startMs = performance.now()
+  await starter.start()
+  const [tookMs, { cpuMs }] = [performance.now() - startMs, starter.usage()]
+  const isBackedUp = async () =>
+    (await (await fetch(`${starter.url}/mesh/health/backup`)).text()).includes('"ok"')
+  await poll('the new copy in the backup', isBackedUp, 600_000)
+  console.log(
+    `the app restores itself in ${(tookMs / 1000).toFixed(0)} s: ${cpuMs / 1000} CPU s, ${memory()}`
+  )
+}
+
+function memory(): string {
+  const { peakMb, ownMb } = starter.usage()
+  return `peak ${ownMb.toFixed(0)} MB, and ${peakMb.toFixed(0)} with mapped files`
 }
 
 function tell<Name extends keyof Orders>(
@@ -114,10 +137,10 @@ async function measure<Result>(
     work().finally(() => over.abort()),
     slowestAnswerMs(over.signal)
   ])
-  const { cpuMs, peakMb } = starter.usage()
+  const { cpuMs } = starter.usage()
   console.log(
     `${count} ${what} in ${((performance.now() - startMs) / 1000).toFixed(1)} s: ` +
-      `${((cpuMs - before.cpuMs) / count).toPrecision(3)} CPU ms each, peak ${peakMb.toFixed(0)} MB, ` +
+      `${((cpuMs - before.cpuMs) / count).toPrecision(3)} CPU ms each, ${memory()}, ` +
       `slowest route ${slowestMs.toFixed(0)} ms`
   )
   return result

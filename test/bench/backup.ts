@@ -11,7 +11,8 @@ import { parseArgs } from 'node:util'
 import { bucketLink } from '../setup/bucket-link.ts'
 import { Shell } from '../setup/followed-page.ts'
 import { projectFolder } from '../setup/project.ts'
-import { contenders, usageOf } from './busy/contenders.ts'
+import { contenders } from './busy/contenders.ts'
+import { usageOf } from './busy/usage.ts'
 import { Users } from './busy/users.ts'
 
 const { values, positionals } = parseArgs({

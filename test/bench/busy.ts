@@ -11,7 +11,8 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { projectFolder } from '../setup/project.ts'
 import { printMedians, quantile } from '../setup/table.ts'
-import { contenders, usageOf, type Contender } from './busy/contenders.ts'
+import { contenders, type Contender } from './busy/contenders.ts'
+import { usageOf } from './busy/usage.ts'
 import { teamSize, Users } from './busy/users.ts'
 
 const figures = {

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { BuiltStarter } from '../../setup/built-starter.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
-import { usageOf } from '../busy/contenders.ts'
+import { usageOf } from '../busy/usage.ts'
 
 export interface Login {
   /** Also the id of her first team. */
@@ -13,10 +13,13 @@ export interface Login {
   readonly cookie: string
 }
 
+export const smallHeap = ['--max-semi-space-size=8', '--max-old-space-size=256']
+
 export class Starter {
   readonly folder: string
   readonly url: string
   #process: ChildProcess | undefined
+  #ownMb = 0
 
   private constructor({ folder, url }: BuiltStarter) {
     this.folder = folder
@@ -24,18 +27,21 @@ export class Starter {
   }
 
   /** Its passwords are not hashed, which would take longer than all that is measured. */
-  static async build(): Promise<Starter> {
+  static async build({ hasHistory = true } = {}): Promise<Starter> {
     const built = await BuiltStarter.copy()
     const file = join(built.folder, 'server/login.ts')
     const unhashed = '$& password: { hash: async text => text },'
     writeFileSync(file, readFileSync(file, 'utf8').replace('emailAndPassword: {', unhashed))
+    const model = join(built.folder, 'model.ts')
+    if (!hasHistory)
+      writeFileSync(model, readFileSync(model, 'utf8').replace(/history: true,?/g, ''))
     mkdirSync(join(built.folder, 'bucket'))
     await built.build()
     return new Starter(built)
   }
 
   async start({ hasBackup = true } = {}): Promise<void> {
-    const flags = ['--max-semi-space-size=8', '--max-old-space-size=256', ...process.execArgv]
+    const flags = [...smallHeap, ...process.execArgv]
     const env = {
       PORT: new URL(this.url).port,
       DYNAMESH_BACKUP: hasBackup ? join(this.folder, 'bucket') : '',
@@ -49,7 +55,14 @@ export class Starter {
       stdio: ['ignore', 'pipe', 'inherit']
     })
     endWithThisProcess((this.#process = child))
+    this.#ownMb = 0
+    const look = setInterval(() => (this.#ownMb = Math.max(this.#ownMb, this.#mb('RssAnon'))), 100)
+    child.once('exit', () => clearInterval(look))
     await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid
   }
 
   async stop(): Promise<void> {
@@ -81,10 +94,17 @@ export class Starter {
     }
   }
 
-  /** Since its start, as Linux counts them. */
-  usage(): { readonly cpuMs: number; readonly peakMb: number } {
-    const pid = this.#process?.pid
-    const peakKib = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]
-    return { cpuMs: usageOf({ pids: [pid] }).cpuMs, peakMb: (Number(peakKib) * 1024) / 1e6 }
+  /**
+   * Since its start, as Linux counts them. `peakMb` includes the mapped files of Node.js and of
+   * LevelDB, which Linux takes back when memory is short. `ownMb` is the peak without them.
+   */
+  usage(): Readonly<Record<'cpuMs' | 'peakMb' | 'ownMb', number>> {
+    const { cpuMs } = usageOf({ pids: [this.pid] })
+    return { cpuMs, peakMb: this.#mb('VmHWM'), ownMb: this.#ownMb }
+  }
+
+  #mb(field: string): number {
+    const status = readFileSync(`/proc/${this.pid}/status`, 'utf8')
+    return (Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) * 1024) / 1e6
   }
 }

@@ -2,9 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { forEach } from '../../../src/bindings/teams/memberships.ts'
 import { userListOf } from '../../../src/bindings/teams/stored.ts'
-import { flag, record, register, text } from '../../../src/entry/nodejs.ts'
+import { text } from '../../../src/entry/nodejs.ts'
 import { teamSize } from '../busy/users.ts'
-import { startClient } from '../capacity/shared-platform.ts'
+import { openDevice } from './device.ts'
 import type { Login } from './starter.ts'
 
 interface Tab {
@@ -14,33 +14,14 @@ interface Tab {
   hasSent(): boolean
 }
 
-const task = record({ title: text(), done: flag(), photo: register(null) })
 const tasksOfTeam = 10
 const tabs: Tab[] = []
 const editors: Tab[] = []
 const lastTitles = new Map<string, string>()
 
-async function openTab(url: string, { user: team, cookie }: Login): Promise<Tab> {
-  const ask = async (
-    method: string,
-    path: string
-  ): Promise<Record<'cluster' | 'authority' | 'ticket', string>> => {
-    const headers = { cookie, connection: 'close', 'dynamesh-user': team }
-    return (await fetch(`${url}/mesh/session${path}`, { method, headers })).json() as never
-  }
-  const { cluster, authority } = await ask('GET', '')
-  const peer = await startClient({
-    cluster,
-    authority,
-    ticket: async ({ peerId }) => (await ask('POST', `/tickets/${peerId}`)).ticket,
-    join: `${url}/mesh`,
-    storage: 'memory',
-    listen: [],
-    durable: false,
-    timeoutMs: 60_000,
-    logger: { debug() {}, info() {}, warn() {} }
-  })
-  const tasks = peer.collection('tasks', { of: task }).in(team)
+async function openTab(url: string, login: Login): Promise<Tab> {
+  const { peer, tasks } = await openDevice(url, login)
+  const team = login.user
   const shown = tasks.live()
   const others = ['takers', 'comments', 'names'].map(name =>
     peer.collection(name, { of: text() }).in(team).live()

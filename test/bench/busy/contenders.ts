@@ -1,7 +1,7 @@
 /** The servers of `npm run bench -- busy`, and how a user's device reaches them. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import {
   authorityOf,
   createKey,
@@ -14,6 +14,8 @@ import {
 import { cluster, startEdges } from '../../setup/balanced-edges.ts'
 import { hookedApp } from '../../setup/hooked-app/app.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
+import { openDevice } from '../app/device.ts'
+import { Starter, type Login } from '../app/starter.ts'
 import { yClients } from '../rivals/y-websocket.ts'
 
 export interface Device {
@@ -74,6 +76,27 @@ async function app(folder: string, collection: 'plain' | 'noted'): Promise<Conte
   }
 }
 
+/** The starter with its login, its model and a continuous backup. A team shares one login. */
+async function starter(hasHistory: boolean): Promise<Contender> {
+  const server = await Starter.build({ hasHistory })
+  await server.start()
+  const logins = new Map<string, Login>()
+  return {
+    pids: [server.pid],
+    connect: async (team, shows) => {
+      const login = logins.get(team) ?? (await server.signUp(logins.size + 1))
+      logins.set(team, login)
+      const { peer, tasks } = await openDevice(server.url, login)
+      tasks.live().subscribe(({ entries }) => entries.forEach(({ value }) => shows(value.title)))
+      return {
+        edit: (id, title) => tasks.update(id, () => ({ title, done: false, photo: null })),
+        close: () => peer.stop()
+      }
+    },
+    stop: () => server.stop().then(() => rm(server.folder, { recursive: true }))
+  }
+}
+
 async function yWebsocket(folder: string): Promise<Contender> {
   const { Y, connect } = await yClients()
   const server = fork(new URL('y-websocket-process.ts', import.meta.url), [folder])
@@ -102,22 +125,7 @@ export const contenders: Readonly<Record<string, (folder: string) => Promise<Con
   three: folder => dynamesh(folder, 3),
   'without-hooks': folder => app(folder, 'plain'),
   'with-hooks': folder => app(folder, 'noted'),
+  starter: () => starter(true),
+  'starter-without-history': () => starter(false),
   'y-websocket': yWebsocket
-}
-
-/** The CPU time and the writes of all servers so far, and the memory of the largest, by Linux. */
-export function usageOf({
-  pids
-}: Pick<Contender, 'pids'>): Record<'cpuMs' | 'writes' | 'residentMb', number> {
-  const [tickMs, pageBytes] = [10, 4096]
-  let [cpuMs, writes, residentMb] = [0, 0, 0]
-  for (const pid of pids) {
-    // The name of the program may have spaces. proc(5) gives the field after it the number 3.
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ')
-    const field = (number: number): number => Number(fields?.[number - 3])
-    cpuMs += (field(14) + field(15)) * tickMs
-    writes += Number(/syscw: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
-    residentMb = Math.max(residentMb, (field(24) * pageBytes) / 1e6)
-  }
-  return { cpuMs, writes, residentMb }
 }
