@@ -9,9 +9,8 @@ import {
   type Peer,
   type PeerOptions
 } from '../../src/entry/browser-split.ts'
-import { authorityOf, createKey, issueTicket } from '../../src/platforms/nodejs/authority.ts'
+import { authority, issueTicket } from './authority.ts'
 
-const key = createKey()
 const grants = [{ prefix: 'diary', read: true, write: true }]
 
 /** The tabs of a site that reaches no server. */
@@ -19,10 +18,10 @@ function site() {
   const storage = crypto.randomUUID()
   const open = async (more: Partial<PeerOptions> = {}): Promise<Peer> => {
     const ticket: PeerOptions['ticket'] = ({ peerId }) =>
-      issueTicket(key, { cluster: 'notes', peerId, grants })
+      issueTicket({ cluster: 'notes', peerId, grants })
     const peer = await createPeer({
       cluster: 'notes',
-      authority: authorityOf(key),
+      authority,
       ticket,
       storage,
       tabs: 'each',

@@ -5,11 +5,10 @@ import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { createPeer, type Peer } from '../../src/entry/browser-split.ts'
 import { usePeer } from '../../src/entry/react.ts'
-import { authorityOf, createKey, issueTicket } from '../../src/platforms/nodejs/authority.ts'
+import { authority, issueTicket } from './authority.ts'
 
-const key = createKey()
 const ticketOf = (user: string, peerId: string): string =>
-  issueTicket(key, {
+  issueTicket({
     cluster: 'notes',
     peerId,
     grants: [{ prefix: user, read: true, write: true }]
@@ -45,7 +44,7 @@ function mountApp() {
     })
 }
 
-const cluster = { cluster: 'notes', authority: authorityOf(key) }
+const cluster = { cluster: 'notes', authority }
 
 test('a ticket is fetched with the function of the latest render', async () => {
   const render = mountApp()

@@ -2,7 +2,7 @@
  * The cluster's key, and the tickets that it signs. For servers: the key must never reach a
  * browser.
  */
-import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
+import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -46,7 +46,7 @@ export function issueTicket(key: string, options: TicketOptions): string {
 function identityOf(key: unknown): Identity {
   const text = typeof key === 'string' ? bareToken(key) : ''
   const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
-  if (seed?.length === 32) return ed25519Identity(seed)
+  if (seed?.length === 32) return nodejsIdentity(seed)
   const flaw = text.includes(keyPrefix)
     ? 'it is cut short, changed, or has other text around it'
     : `it does not begin with ${keyPrefix}`
