@@ -1,5 +1,5 @@
 /** The slow work on a stream that a server holds: bases, merges, pruning, and a look at what is there. */
-import { StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../core/errors.ts'
 import { streamLogBytesMax } from '../../core/limits.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { StreamTimes } from '../../support/bucket.ts'
@@ -117,6 +117,8 @@ export class Upkeep {
       return true
     } catch (error) {
       if (signal.aborted) return true
+      // The peer stops just before its stream. The last base and its pieces are still whole then.
+      if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
       problems.failed(work, error)
       if (work === 'base') await this.#makeRoom().catch(() => undefined)
       return false

@@ -121,6 +121,17 @@ test('an idle server only holds its stream, and sends no base', async () => {
   expect([...objects.keys()].filter(name => name.includes('base'))).toHaveLength(1)
 })
 
+test('a stop in the middle of the daily base warns of nothing, and loses nothing', async () => {
+  const [{ clock, streamOf, restored, warnings }, peer] = [site({ retentionMs: hourMs }), await startPeer()]
+  const stream = await streamOf(peer)
+  await set(peer, 'a', 'last')
+  await stream.drain()
+  await peer.stop()
+  await clock.advance(2 * hourMs)
+  await stream.stop()
+  expect([await textsOf(await restored(), 'a'), warnings]).toEqual([['last'], []])
+})
+
 async function busyDays(editEveryMs: number, given: Partial<StreamTimes>): Promise<void> {
   const [{ clock, streamOf, requests, restored, has, warnings }, peer] = [
     site(given),
