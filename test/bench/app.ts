@@ -96,8 +96,10 @@ async function measureRestore(): Promise<void> {
   const startMs = performance.now()
   await starter.start()
   const [tookMs, { cpuMs }] = [performance.now() - startMs, starter.usage()]
-  const isBackedUp = async () =>
-    (await (await fetch(`${starter.url}/mesh/health/backup`)).text()).includes('"ok"')
+  const isBackedUp = (): Promise<boolean> =>
+    fetch(`${starter.url}/mesh/health/backup`)
+      .then(async response => (await response.text()).includes('"ok"'))
+      .catch(() => false)
   await poll('the new copy in the backup', isBackedUp, 600_000)
   console.log(
     `the app restores itself in ${(tookMs / 1000).toFixed(0)} s: ${cpuMs / 1000} CPU s, ${memory()}`
