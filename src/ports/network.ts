@@ -116,7 +116,7 @@ export interface NetworkHandlers {
   readonly clients?: { has(peer: PeerId): boolean }
   /** True if this peer is a client itself. It then needs no gossip. @default false */
   readonly isClient?: boolean
-  /** True while this peer may let others connect to a busy server first. @default false */
+  /** True while this peer may let all others connect to a busy server first. @default false */
   canWait?(): boolean
   /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void

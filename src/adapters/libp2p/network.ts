@@ -527,7 +527,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         this.#handlers?.isClient !== true &&
         (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,
       isLocal: () => this.#isLocal,
-      canWait: () => this.#sessionsSeen > 0 && this.#handlers?.canWait?.() === true,
+      isReturning: () => this.#sessionsSeen > 0 && this.#handlers?.isClient === true,
+      canWait: () => this.#handlers?.canWait?.() === true,
       session: connectionId => this.#sessions.get(connectionId),
       reach: peer => this.#reach(peer),
       isOurself: refusal => this.#refused(this.peerId, refusal),

@@ -23,10 +23,16 @@ export interface RouteParts {
   readonly rules: () => Rules
   readonly isReady: () => boolean
   readonly tabWaitMs: () => number
-  readonly state: () => 'ok' | 'unhealthy' | 'stopping' | 'stopped'
+  readonly isHealthy: () => boolean
+  readonly state: () => 'ok' | 'stopping' | 'stopped'
 }
 
 const uncached = { 'cache-control': 'no-store' }
+export const peerListHeaders: Readonly<Record<string, string>> = {
+  ...uncached,
+  'content-type': 'application/json',
+  'access-control-allow-origin': '*'
+}
 /** So long the list of peers tells devices that a WebSocket has come without its upgrade. */
 const missedUpgradeMs = 60_000
 
@@ -60,15 +66,19 @@ export class Routes {
         { error: { code, message } },
         { status, headers: { ...uncached, ...sharingHeaders(request, origins) } }
       )
-    if (pathname === healthPath) return healthAnswer(state)
-    if (pathname === `${healthPath}/ready`)
-      return healthAnswer(state !== 'ok' || this.#parts.isReady() ? state : notReady)
+    if (pathname === healthPath || pathname === `${healthPath}/ready`) {
+      if (state !== 'ok') return healthAnswer(state)
+      // This looks at every connection, so no other route asks.
+      if (!this.#parts.isHealthy()) return healthAnswer('unhealthy')
+      return healthAnswer(pathname === healthPath || this.#parts.isReady() ? 'ok' : notReady)
+    }
     if (pathname === `${healthPath}/backup`) {
       const [status, health] = backupHealth(this.#parts.backup?.status())
       return Response.json(health, { status, headers: uncached })
     }
     if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
-    if (pathname === peerListPath) return this.#peerList()
+    if (pathname === peerListPath)
+      return new Response(this.peerList(), { headers: peerListHeaders })
     if (this.#knowsOtherData(request))
       return fail(
         503,
@@ -87,16 +97,13 @@ export class Routes {
   }
 
   /** It names this peer and no address, so a device dials the URL that it has asked. */
-  #peerList(): Response {
+  readonly peerList = (): string => {
     const missesUpgrades = performance.now() - this.#missedUpgradeAtMs < missedUpgradeMs
-    return Response.json(
-      {
-        join: [`/p2p/${this.#parts.peerId}`],
-        ...(missesUpgrades && { missesUpgrades }),
-        waitMs: this.#parts.tabWaitMs() || undefined
-      },
-      { headers: { ...uncached, 'access-control-allow-origin': '*' } }
-    )
+    return JSON.stringify({
+      join: [`/p2p/${this.#parts.peerId}`],
+      ...(missesUpgrades && { missesUpgrades }),
+      waitMs: this.#parts.tabWaitMs() || undefined
+    })
   }
 
   /** A page need not know the cluster's name. */

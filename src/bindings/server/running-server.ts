@@ -10,9 +10,10 @@ import { pause, realSurroundings } from '../../support/surroundings.ts'
 import type { UploadsBackup } from '../backup/saved-uploads.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
 import type { AppRules } from '../teams/rules.ts'
+import { peerListPath } from '../session/mesh-paths.ts'
 import { NodeServers } from './node-servers.ts'
 import { fromOtherMachines } from './other-machines.ts'
-import { Routes } from './routes.ts'
+import { peerListHeaders, Routes } from './routes.ts'
 import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
 import type { Settings } from './settings.ts'
 import type { AppBackup, AppServer } from './types.ts'
@@ -59,7 +60,7 @@ export class RunningServer {
     this.#store = store
     this.#rules = startRules(host, store, options)
     const rules = (): Rules => this.#rules
-    const { handle, isOwnPath } = new Routes({
+    const { handle, isOwnPath, peerList } = new Routes({
       settings,
       peerId: peer.peerId,
       authority,
@@ -67,13 +68,20 @@ export class RunningServer {
       takesAllDevices,
       backup,
       rules,
+      isHealthy: () => store.isHealthy(),
       isReady: () => store.isReady(),
       tabWaitMs: () => store.tabWaitMs(),
       state: () => this.#state()
     })
+    const listener = nodejsListener<IncomingMessage>(handle)
     this.#servers = new NodeServers({
       isOwnPath,
-      request: nodejsListener<IncomingMessage>(handle),
+      request: (request, response) => {
+        // After a deploy all tabs ask for this at once. A `Request` and a `Response` cost most of it.
+        if (request.method === 'GET' && request.url === peerListPath && !this.#isStopped)
+          response.writeHead(200, peerListHeaders).end(peerList())
+        else listener(request, response)
+      },
       webSocket: (...upgrade) => store.passWebSocket(...upgrade),
       stop: () => this.app.stop()
     })
@@ -131,9 +139,9 @@ export class RunningServer {
     this.#earlierActions = ending.then(() => {})
   }
 
-  #state(): 'ok' | 'unhealthy' | 'stopping' | 'stopped' {
+  #state(): 'ok' | 'stopping' | 'stopped' {
     if (this.#stopping !== undefined) return this.#isStopped ? 'stopped' : 'stopping'
-    return this.#store.isHealthy() ? 'ok' : 'unhealthy'
+    return 'ok'
   }
 
   /** Devices stay connected while the actions end, so that they get the answers. */

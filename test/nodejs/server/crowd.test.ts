@@ -14,9 +14,9 @@ import { addOne, backEnd, browserAt, countOf, delivered, listening } from './app
 test('in its first minutes, a server gives a crowd of tabs one turn after the other', async () => {
   const clock = virtualClock()
   let handshakes = 0
-  const tabs = new ReturningTabs(clock, () => handshakes)
+  const tabs = new ReturningTabs(clock, () => ({ handshakes, idleMs: 0 }))
   const waitsMs = (length: number): number[] => Array.from({ length }, () => tabs.nextWaitMs())
-  expect(waitsMs(23).slice(19)).toEqual([0, 1000, 1030, 1060])
+  expect(waitsMs(8).slice(4)).toEqual([0, 1000, 1030, 1060])
   expect(Math.max(...waitsMs(5000))).toBe(30_000)
   await clock.advance(30_000)
   expect(waitsMs(1)).toEqual([0])
@@ -24,6 +24,24 @@ test('in its first minutes, a server gives a crowd of tabs one turn after the ot
   expect(waitsMs(1)).toEqual([1000])
   await clock.advance(300_000)
   expect(Math.max(...waitsMs(200))).toBe(0)
+})
+
+test('while tabs queue, a server rests between two, and one that never rests takes four a second', async () => {
+  const clock = virtualClock()
+  let idleMs = 0
+  const tabs = new ReturningTabs(clock, () => ({ handshakes: 0, idleMs }))
+  for (let tab = 0; tab < 1000; tab++) tabs.nextWaitMs()
+  await clock.advance(1000)
+  async function takenInASecond(restMs: number): Promise<number> {
+    let taken = 0
+    for (let tab = 0; tab < 20; tab++) {
+      await clock.advance(50)
+      idleMs += restMs
+      if (tabs.nextWaitMs() === 0) taken += 1
+    }
+    return taken
+  }
+  expect([await takenInASecond(10), await takenInASecond(0)]).toEqual([20, 4])
 })
 
 test('a new tab connects to a busy server, and one that comes back waits for work or a click', async () => {

@@ -122,7 +122,10 @@ test('an idle server only holds its stream, and sends no base', async () => {
 })
 
 test('a stop in the middle of the daily base warns of nothing, and loses nothing', async () => {
-  const [{ clock, streamOf, restored, warnings }, peer] = [site({ retentionMs: hourMs }), await startPeer()]
+  const [{ clock, streamOf, restored, warnings }, peer] = [
+    site({ retentionMs: hourMs }),
+    await startPeer()
+  ]
   const stream = await streamOf(peer)
   await set(peer, 'a', 'last')
   await stream.drain()

@@ -48,7 +48,9 @@ export interface DiallerOptions {
    * client needs only any one.
    */
   isBehindBalancer(peer: PeerId): boolean
-  /** True for a client that has been connected before, and has nothing to send. */
+  /** True for a client that has been connected before. */
+  isReturning?(): boolean
+  /** True for a client that has nothing to send. */
   canWait?(): boolean
   session(connectionId: string): Session | undefined
   reach(peer: PeerId): Reach
@@ -80,6 +82,12 @@ const hasty = { listMs: 3000, attempts: 3 } as const
 
 /** A server is waited for no longer than this, whatever it says. */
 const turnMs = { look: 500, longest: 300_000 } as const
+
+/**
+ * How much of its first turn a device with unsent work waits. All tabs ask for their turns within
+ * about four seconds, and a hundred handshakes on top of that would stall the app.
+ */
+const soonerMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
 
 /** True for some seconds after a click or a keystroke in this tab. */
 const isUserActive = (): boolean =>
@@ -218,13 +226,13 @@ export class Dialler {
     }
   }
 
-  /** Lets others go first at a server that has just started. An edit or a click ends the wait. */
+  /** Lets others go first at a server that has just started. A click ends the wait. */
   async #awaitTurn(url: string, first: PeerList, signal: AbortSignal): Promise<PeerList> {
     const { clock } = this.#needs.options
     let [list, toldMs] = [first, clock.monotonicMs()]
-    const endMs = toldMs + turnMs.longest
-    while (list.waitMs !== undefined && clock.monotonicMs() < endMs && this.#needs.canWait?.()) {
-      if (isUserActive()) break
+    const endMs = { idle: toldMs + turnMs.longest, unsent: toldMs + soonerMs(first.waitMs ?? 0) }
+    while (list.waitMs !== undefined && this.#needs.isReturning?.() && !isUserActive()) {
+      if (clock.monotonicMs() >= (this.#needs.canWait?.() ? endMs.idle : endMs.unsent)) break
       const leftMs = toldMs + list.waitMs - clock.monotonicMs()
       if (leftMs > 0)
         await new Promise<void>(go => void clock.schedule(Math.min(leftMs, turnMs.look), go))

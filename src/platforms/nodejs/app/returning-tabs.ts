@@ -1,6 +1,6 @@
 /**
  * After a deploy all tabs come back at once, and each first asks for the list of peers. A busy server
- * gives each a time there at which to ask again. A tab with unsent work does not wait for it.
+ * gives each a time there at which to ask again. A tab with unsent work goes sooner.
  */
 import type { Clock } from '../../../ports/clock.ts'
 
@@ -8,22 +8,38 @@ import type { Clock } from '../../../ports/clock.ts'
 const afterStartMs = 300_000
 /** The app's own routes wait behind these. */
 const handshakesMax = 8
-/** A handshake begins some round trips after its list, so their count alone would tell too late. */
-const rush = { tabsMin: 20, tabsMax: 40, fadeMs: 20 } as const
+/**
+ * A handshake begins some round trips after its list, so their count alone would tell too late.
+ * While tabs queue, more may ask at once, because the timers of their turns are not exact.
+ */
+const rush = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, fadeMs: 20 } as const
 /** The turns are further apart than `fadeMs`, so they are no rush themselves. */
 const turnMs = { first: 1000, apart: 30, last: 30_000 } as const
+/**
+ * While tabs queue, the process rests for `idleMs` between two of them. Node.js takes one new
+ * connection in each round of its loop, so without a rest the app's own requests would pile up.
+ * A process that never rests still takes a tab after `apartMsMax`.
+ */
+const rest = { idleMs: 10, apartMsMax: 250 } as const
+
+export interface Load {
+  readonly handshakes: number
+  /** For how long the event loop has been idle since its start. */
+  readonly idleMs: number
+}
 
 export class ReturningTabs {
   readonly #clock: Clock
-  readonly #handshakes: () => number
+  readonly #load: () => Load
   readonly #startedMs: number
   /** When the requests so far will have faded. */
   #calmMs = 0
   #lastTurnMs = 0
+  #lastTaken = { atMs: 0, idleMs: 0 }
 
-  constructor(clock: Clock, handshakes: () => number) {
+  constructor(clock: Clock, load: () => Load) {
     this.#clock = clock
-    this.#handshakes = handshakes
+    this.#load = load
     this.#startedMs = clock.monotonicMs()
   }
 
@@ -33,7 +49,17 @@ export class ReturningTabs {
     if (nowMs >= afterStartMs) return 0
     const recent = Math.max(this.#calmMs - nowMs, 0) / rush.fadeMs
     this.#calmMs = nowMs + Math.min(recent + 1, rush.tabsMax) * rush.fadeMs
-    if (recent < rush.tabsMin && this.#handshakes() < handshakesMax) return 0
+    const { handshakes, idleMs } = this.#load()
+    const isQueueing = this.#lastTurnMs > nowMs
+    const needsRest =
+      isQueueing &&
+      idleMs - this.#lastTaken.idleMs < rest.idleMs &&
+      nowMs - this.#lastTaken.atMs < rest.apartMsMax
+    const isRush = recent >= (isQueueing ? rush.whileQueueing : rush.tabsMin)
+    if (!isRush && handshakes < handshakesMax && !needsRest) {
+      this.#lastTaken = { atMs: nowMs, idleMs }
+      return 0
+    }
     const waitMs = Math.min(
       Math.max(this.#lastTurnMs + turnMs.apart - nowMs, turnMs.first),
       turnMs.last

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
+import { performance as loop } from 'node:perf_hooks'
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { filesystemError } from '../../../adapters/filesystem/filesystem-error.ts'
@@ -120,7 +121,11 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
     const controlled = Object.assign(peer, ringTools(peer), { backup })
     const control = await controlServer(controlled, folder)
-    const tabs = new ReturningTabs(platform.clock, () => handed?.strangers ?? 0)
+    const tabs = new ReturningTabs(platform.clock, () => ({
+      handshakes: handed?.strangers ?? 0,
+      // Bun and Deno may not know the idle time.
+      idleMs: loop.nodeTiming?.idleTime || loop.now()
+    }))
     const monitor = new Monitor(peer)
     return {
       peer,
