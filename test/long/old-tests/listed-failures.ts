@@ -15,6 +15,34 @@ export interface ListedFailure {
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
   '1176e24': [
     {
+      file: 'test/nodejs/teams/rules.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It gives the private function `outcomeOf` no erased users.'
+    },
+    {
+      file: 'test/simulated/scenarios/refused-writes.test.ts',
+      titles: [
+        'the offline writes that a client of 817c4ac kept as hints are delivered, or told as refused'
+      ],
+      kind: 'inside',
+      reason: 'It gives the private replica a listener that lacks two functions.'
+    },
+    {
+      file: 'test/simulated/rules/stuck.test.ts',
+      titles: ['the page names a stuck action without its error, and an operator abandons it'],
+      kind: 'corrected',
+      reason: 'It expects a stuck action to be called refused.'
+    },
+    {
+      file: 'test/e2e/built-starter.test.ts',
+      titles: [
+        'a link that is pasted into an open tab leaves the address bar, and lets no removed member in'
+      ],
+      kind: 'corrected',
+      reason: 'It expects a removed member to be told that an open invitation has expired.'
+    },
+    {
       file: 'test/nodejs/operator/transfer.test.ts',
       titles: ['a bad record is named with its line and field, before anything is written'],
       kind: 'corrected',
