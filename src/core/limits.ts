@@ -220,6 +220,10 @@ export const editedEntriesMax = 10_000
  * one that is put back counts anew.
  */
 export const knownCountersMax = 20_000
+/** New records and maps that a page remembers in case they were moved. Each takes 1 or 2 kB. */
+export const createdPartsMax = 50_000
+/** The different keys or ids among those. */
+export const createdKeysMax = 20_000
 /**
  * Memory of a page or process for the entries with fields that it does not know. One that it has
  * forgotten loses those fields if it is put back.

@@ -3,10 +3,10 @@
  * due date. Ben's tab reads only the title, and drags the card to another list. His `put` cannot
  * state the date, so his page remembers it and adds it (`README.md`).
  */
-import { RecentMap } from '../../../core/containers/recent-map.ts'
-import { knownCountersMax, unknownFieldsBytesMax } from '../../../core/limits.ts'
+import { unknownFieldsBytesMax } from '../../../core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../../api/data-types.ts'
 import { moved } from './carried-counts.ts'
+import { CreatedParts, namesakesMax } from './created-parts.ts'
 import { editedKey } from './edited-key.ts'
 import {
   childOf,
@@ -63,15 +63,12 @@ interface NewPart extends Part {
   readonly atMs: number
 }
 
-/** So many lists can have their own part under one id. */
-const namesakesMax = 16
-
 export class UnknownFields {
   /** By key or id, the latest last. */
   readonly #sources = new Map<string, readonly Source[]>()
   #bytes = 0
-  /** The parts that this page has created without a source, by key or id. */
-  readonly #created = new RecentMap<string, readonly NewPart[]>(knownCountersMax)
+  /** The parts that this page has created without a source. */
+  readonly #created = new CreatedParts<NewPart>()
 
   of(site: Site, type: Type, ownVersion: number): EntryFields {
     const top = (): Part => ({ type, place: topOf(site), batch: site.batch })
@@ -115,18 +112,19 @@ export class UnknownFields {
       .toReversed()
       .toSorted((a, b) => likeness(b, node) - likeness(a, node))
     if (source !== undefined) return void amendments.push(amendmentOf(source, part))
-    const others = (this.#created.get(key) ?? []).filter(each => each.place.path !== path)
-    this.#created.set(key, [...others, { ...part, site, atMs }].slice(-namesakesMax))
+    this.#created.add({ ...part, site, atMs })
     for (const [inner, child] of partsIn(part, node)) this.#noteNew(inner, child, site, amendments)
   }
 
   #noteRemoved(part: Part, node: DotNode, nowMs: number, version?: number): void {
     const source = this.#remember(part, node, version, nowMs)
     if (source === undefined) return
-    const targets = (this.#created.get(part.place.key) ?? []).filter(
-      ({ type, place, atMs }) =>
-        type.shape === part.type.shape && place.path !== part.place.path && isRecent(atMs, nowMs)
-    )
+    const targets = this.#created
+      .under(part.place.key)
+      .filter(
+        ({ type, place, atMs }) =>
+          type.shape === part.type.shape && place.path !== part.place.path && isRecent(atMs, nowMs)
+      )
     // Which of them resemble the source shows only when they are read.
     for (const target of targets) target.site.amend(amendmentOf(source, target))
     for (const [inner, child] of partsIn(part, node)) this.#noteRemoved(inner, child, nowMs)
