@@ -18,6 +18,7 @@ import { majorityOf, type Majority } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
 import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
+import { Gathering } from './gathering.ts'
 import { runJob, type JobParts } from './job-run.ts'
 import { furtherKeysOf } from './note.ts'
 import { Overflow } from './overflow.ts'
@@ -51,7 +52,8 @@ export class Worker {
   /** The last item of a lane that has passed there. A read from it on meets few tombstones. */
   readonly #recorded = new RecentMap<string, string>(16_384)
   /** Small notes as the feed has just shown them. The only server need not read those again. */
-  readonly #fresh = new RecentMap<string, Found>(fresh.notesMax)
+  readonly #fresh = new RecentMap<string, { found: Found; dueMs: number }>(fresh.notesMax)
+  readonly #gathering = new Gathering()
   /** A hook must not tell anybody of a change that a restore would lose. */
   readonly #backedUp = new Map<string, Promise<void>>()
   readonly #calls: Lanes
@@ -224,7 +226,9 @@ export class Worker {
   }
 
   #tookChange(item: string, found: Found): void {
-    if (found.values.every(({ length }) => length <= fresh.bytesMax)) this.#fresh.set(item, found)
+    const dueMs = this.#gathering.dueMsOf(this.#parts.surroundings.monotonicMs())
+    if (found.values.every(({ length }) => length <= fresh.bytesMax))
+      this.#fresh.set(item, { found, dueMs })
     this.#overflow.offer(item)
   }
 
@@ -255,10 +259,13 @@ export class Worker {
 
   async #record({ items }: Lane): Promise<number | void> {
     const first = firstOf(items)
+    const waitMs =
+      (this.#fresh.get(first)?.dueMs ?? -Infinity) - this.#parts.surroundings.monotonicMs()
+    if (waitMs > 0) return waitMs
     const { owners } = this.#parts.peer.place(keyOf(first))
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) await this.#recordUpTo(first)
     if (!items.has(first)) return undefined
-    const shown = this.#fresh.take(first)
+    const shown = this.#fresh.take(first)?.found
     if (shown !== undefined && owners.length === 1 && owners[0] === this.#parts.peer.peerId)
       return this.#recordOne(first, shown)
     const read = await this.#read(first)
