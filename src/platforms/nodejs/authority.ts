@@ -43,7 +43,15 @@ export function issueTicket(key: string, options: TicketOptions): string {
   return issuedTicket(identityOf(key), options, Date.now(), isKeyId)
 }
 
+/** An app signs all tickets with one key, and preparing that key costs more than a signature. */
+let last: { readonly key: unknown; readonly identity: Identity } | undefined
+
 function identityOf(key: unknown): Identity {
+  if (last === undefined || last.key !== key) last = { key, identity: preparedIdentityOf(key) }
+  return last.identity
+}
+
+function preparedIdentityOf(key: unknown): Identity {
   const text = typeof key === 'string' ? bareToken(key) : ''
   const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
   if (seed?.length === 32) return nodejsIdentity(seed)

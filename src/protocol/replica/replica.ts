@@ -155,9 +155,9 @@ export class Replica extends Machine<ReplicaParts> {
 
   /** The last durable records of the keys that are being written. */
   beforeOpenWrites(): readonly (readonly [key: Uint8Array, record: StoredRecord | undefined])[] {
-    return [...this.#slots.values()].flatMap(slot =>
-      slot.writing === undefined ? [] : [[slot.key, slot.row?.record] as const]
-    )
+    const open: Slot[] = []
+    for (const slot of this.#slots.values()) if (slot.writing !== undefined) open.push(slot)
+    return open.map(slot => [slot.key, slot.row?.record])
   }
 
   /** True while changes of a key are not durable yet. */
