@@ -10,7 +10,7 @@ import { withTemporaryFile } from './temporary-file.ts'
 const bytesMax = 256 * 1024 * 1024
 
 export class CheckedWrites {
-  /** False once a step could not be kept. */
+  /** False once the writes are given up. */
   isWhole = true
   readonly #file: FileHandle
   readonly #steps: { readonly position: number; readonly length: number }[] = []
@@ -35,7 +35,11 @@ export class CheckedWrites {
     this.#steps.push(step)
     this.#bytes += bytes.length
     const written = await this.#file.write(bytes, step).catch(() => undefined)
-    if (written?.bytesWritten === bytes.length && this.#bytes <= bytesMax) return
+    if (written?.bytesWritten !== bytes.length || this.#bytes > bytesMax) await this.giveUp()
+  }
+
+  async giveUp(): Promise<void> {
+    if (!this.isWhole) return
     this.isWhole = false
     // The store may need this room.
     await this.#file.truncate().catch(() => undefined)

@@ -90,7 +90,7 @@ export async function checkFile(importing: Importing): Promise<Pass> {
 export async function writeFile(importing: Importing, counts: ImportCounts): Promise<Pass> {
   const { checked } = importing
   try {
-    return await (counts.changed === 0 && checked?.isWhole === true
+    return await (checked?.isWhole === true
       ? writeAsChecked(importing, checked, counts)
       : writeAnew(importing, counts.added + counts.changed + counts.unchanged))
   } catch (error) {
@@ -185,7 +185,7 @@ async function sideBySide<Step>(
 }
 
 async function writesOfStep(
-  { access, options, formats, erased }: Importing,
+  { access, options, formats, erased, checked }: Importing,
   step: readonly Placed[],
   { counts, examples }: Pass,
   problems: BadRecords
@@ -206,6 +206,8 @@ async function writesOfStep(
     if (writes === undefined) continue
     counts[writes.length === 0 ? 'unchanged' : isNew ? 'added' : 'changed']++
     all.push(...writes)
+    // Only the writes to keys that never had a value are used as they were checked.
+    if (writes.length > 0 && now.siblings.length > 0) await checked?.giveUp()
     if (isNew || writes.length === 0 || examples.length >= examplesMax) continue
     const shown = (siblings: Siblings): unknown => formats.shown(record.key, siblings)
     const after = writes.flatMap(({ value }) => (value === undefined ? [] : siblingOf(value)))
