@@ -1,6 +1,16 @@
 /** A checkout of a release, in which a later product stands in place of the release's own. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../setup/project.ts'
 
@@ -34,9 +44,22 @@ export function putProductInto(tree: string, build: string): void {
   for (const [before, now] of Object.entries(movedModules))
     if (existsSync(join(tree, 'src', now)))
       symlinkSync(join(tree, 'src', now), join(tree, 'src', before))
+  keepSignerOfBrowserTests(tree)
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
   for (const name of readdirSync(join(build, 'node_modules')))
     if (name === '.bin' || !name.startsWith('.'))
       symlinkSync(join(build, 'node_modules', name), join(tree, 'node_modules', name), 'junction')
+}
+
+/** Tests in a browser sign their tickets with a private module, which needs Node.js today. */
+function keepSignerOfBrowserTests(tree: string): void {
+  const signer = 'src/platforms/nodejs/authority.ts'
+  const kept = signer.replace('.ts', '.released.ts')
+  for (const file of globSync(join(tree, 'test/browser/*.ts'))) {
+    const text = readFileSync(file, 'utf8')
+    if (!text.includes(signer)) continue
+    writeFileSync(join(tree, kept), execFileSync('git', ['show', `HEAD:${signer}`], { cwd: tree }))
+    writeFileSync(file, text.replace(signer, kept))
+  }
 }
