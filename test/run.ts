@@ -173,7 +173,15 @@ const typecheck = tool('typecheck', 'npm', 'run', '--silent', 'typecheck', '--',
 const unused = tool('unused', 'knip')
 const fuzz = tool('fuzz', 'node', 'test/long/fuzz/run.ts', '--mutants', `${sample(20_000, isLong)}`)
 const simulation = counted('simulation', 'test/simulated/simulation/run.ts')
-const plantedTenth = tool('planted bugs', 'node', 'test/simulated/planted-bugs/run.ts', '--tenth')
+const plantedTenth = (by: 'seed' | 'test'): Step =>
+  tool(
+    `planted bugs, by ${by}`,
+    'node',
+    'test/simulated/planted-bugs/run.ts',
+    '--tenth',
+    '--by',
+    by
+  )
 const tools = [format, lint, typecheck, unused]
 
 /**
@@ -231,8 +239,9 @@ async function takeAll(take: Take): Promise<void> {
 
 async function takeRest(take: Take): Promise<void> {
   await take([build, chromium])
+  const spare = take([plantedTenth('seed')], 'spare')
   await Promise.all([take([projects('package')]), take([projects('e2e'), projects('nodejs')])])
-  await take([plantedTenth])
+  await Promise.all([take([plantedTenth('test')]), spare])
 }
 
 /**

@@ -2,6 +2,7 @@
 import { fork, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -145,7 +146,12 @@ function hunt({ folder, env }: Planting, seeds: readonly number[], run: Run): Pr
     let done = 0
     let problems: readonly string[] = []
     let isTooSlow = false
+    let waitedMs = 0
     const watchdog = setTimeout(() => {
+      // At a low priority, a healthy seed may have had no turn.
+      const beforeMs = waitedMs
+      waitedMs = waitForCoreMs(child.pid)
+      if (waitedMs - beforeMs > seedTimeoutMs / 4) return void watchdog.refresh()
       isTooSlow = true
       child.kill('SIGKILL')
     }, seedTimeoutMs)
@@ -167,4 +173,13 @@ function hunt({ folder, env }: Planting, seeds: readonly number[], run: Run): Pr
       else resolve({ seed: undefined, problems: [], ms })
     })
   })
+}
+
+/** For how long a process has waited for a free core in all. Only Linux tells. */
+function waitForCoreMs(pid: number | undefined): number {
+  try {
+    return Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e6
+  } catch {
+    return 0
+  }
 }

@@ -9,6 +9,7 @@
  *   --workers 1    processes at a time (default: one for each core)
  *   --devices      searches with the runs on devices, also for a bug that has a test
  *   --tenth        every tenth bug, with 200 seeds at most; each commit takes the next tenth
+ *   --by seed      only the bugs that a seed finds, or with `test` the others
  *   --keep         writes down which seed found which bug
  *
  * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
@@ -37,6 +38,7 @@ const { values } = parseArgs({
   options: {
     only: { type: 'string', multiple: true },
     seeds: { type: 'string', default: '2000' },
+    by: { type: 'string' },
     at: { type: 'string' },
     devices: { type: 'boolean', default: false },
     excuses: { type: 'boolean', default: false },
@@ -53,7 +55,8 @@ const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
 const turn = values.tenth ? commitsSoFar() % 10 : undefined
 const named = plantedBugs.filter(
-  ({ name, beside }, index) =>
+  ({ name, beside, foundBy }, index) =>
+    (values.by === undefined || values.by === (foundBy === undefined ? 'seed' : 'test')) &&
     (values.only?.includes(name) ?? true) &&
     (!values.excuses || beside !== undefined) &&
     (turn === undefined || index % 10 === turn)
