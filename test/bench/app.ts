@@ -32,15 +32,9 @@ const crowds = Array.from({ length: tabs > 0 ? 2 : 0 }, () =>
   fork(new URL('app/tabs-process.ts', import.meta.url), { execArgv: [], detached: true })
 )
 
-const logins: Login[] = []
-
 try {
-  // With the backup, each sign-up would wait for the bucket several times.
-  await starter.start({ hasBackup: false })
-  while (logins.length < tabs / teamSize) logins.push(await starter.signUp(logins.length + 1))
-  await starter.stop()
-  await starter.start()
-  if (tabs > 0) await measureTabs()
+  const logins = await starter.startWithUsers(tabs / teamSize)
+  if (tabs > 0) await measureTabs(logins)
   if (entries > 0) await measureImport()
   if (entries > 0) await measureRestore()
 } finally {
@@ -49,7 +43,7 @@ try {
   await rm(starter.folder, { recursive: true })
 }
 
-async function measureTabs(): Promise<void> {
+async function measureTabs(logins: readonly Login[]): Promise<void> {
   await measure('tabs open', tabs, () =>
     tell('open', crowd => [starter.url, logins.filter((_, at) => at % crowds.length === crowd)])
   )

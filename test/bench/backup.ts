@@ -41,7 +41,8 @@ async function busy(): Promise<void> {
   const sides = []
   for (const variables of [{}, bucket.variables]) {
     Object.assign(process.env, variables)
-    const server = (await contenders['one']?.(mkdtempSync(join(folder, 'busy-')))) ?? assert.fail()
+    const server =
+      (await contenders['one']?.(mkdtempSync(join(folder, 'busy-')), 20)) ?? assert.fail()
     const users = new Users()
     await users.connect(server, 100)
     sides.push({ server, users })

@@ -43,7 +43,7 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     if (start === undefined) throw new Error(`There is no contender ${name}.`)
     const folder = await mkdtemp(join(tmpdir(), 'dynamesh-busy-'))
     try {
-      rounds.push(await measure(await start(folder)))
+      rounds.push(await measure(await start(folder, count / teamSize)))
       console.error(`round ${round}, ${name}: ${JSON.stringify(rounds.at(-1))}`)
     } finally {
       await rm(folder, { recursive: true, force: true })

@@ -61,6 +61,16 @@ export class Starter {
     await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
   }
 
+  /** They sign up without the backup, for which each would wait several times. */
+  async startWithUsers(count: number): Promise<Login[]> {
+    const logins: Login[] = []
+    await this.start({ hasBackup: false })
+    while (logins.length < count) logins.push(await this.signUp(logins.length + 1))
+    await this.stop()
+    await this.start()
+    return logins
+  }
+
   get pid(): number | undefined {
     return this.#process?.pid
   }

@@ -1,4 +1,5 @@
 /** The servers of `npm run bench -- busy`, and how a user's device reaches them. */
+import assert from 'node:assert'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
@@ -77,14 +78,14 @@ async function app(folder: string, collection: 'plain' | 'noted'): Promise<Conte
 }
 
 /** The starter with its login, its model and a continuous backup. A team shares one login. */
-async function starter(hasHistory: boolean): Promise<Contender> {
+async function starter(teams: number, hasHistory: boolean): Promise<Contender> {
   const server = await Starter.build({ hasHistory })
-  await server.start()
+  const unused = await server.startWithUsers(teams)
   const logins = new Map<string, Login>()
   return {
     pids: [server.pid],
     connect: async (team, shows) => {
-      const login = logins.get(team) ?? (await server.signUp(logins.size + 1))
+      const login = logins.get(team) ?? unused.pop() ?? assert.fail('Too many teams.')
       logins.set(team, login)
       const { peer, tasks } = await openDevice(server.url, login)
       tasks.live().subscribe(({ entries }) => entries.forEach(({ value }) => shows(value.title)))
@@ -120,12 +121,14 @@ async function yWebsocket(folder: string): Promise<Contender> {
   }
 }
 
-export const contenders: Readonly<Record<string, (folder: string) => Promise<Contender>>> = {
+type Start = (folder: string, teams: number) => Promise<Contender>
+
+export const contenders: Readonly<Record<string, Start>> = {
   one: folder => dynamesh(folder, 1),
   three: folder => dynamesh(folder, 3),
   'without-hooks': folder => app(folder, 'plain'),
   'with-hooks': folder => app(folder, 'noted'),
-  starter: () => starter(true),
-  'starter-without-history': () => starter(false),
+  starter: (_, teams) => starter(teams, true),
+  'starter-without-history': (_, teams) => starter(teams, false),
   'y-websocket': yWebsocket
 }
