@@ -121,7 +121,7 @@ test('an idle server only holds its stream, and sends no base', async () => {
   expect([...objects.keys()].filter(name => name.includes('base'))).toHaveLength(1)
 })
 
-test('a stop in the middle of the daily base warns of nothing, and loses nothing', async () => {
+test('a daily base that finds its peer stopped warns of nothing, and loses nothing', async () => {
   const [{ clock, streamOf, restored, warnings }, peer] = [
     site({ retentionMs: hourMs }),
     await startPeer()
