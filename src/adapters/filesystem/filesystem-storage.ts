@@ -53,6 +53,7 @@ import { Lifecycle } from '../rows/lifecycle.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
 import { claimFolder, noteRows, type FolderClaim } from './storage-folder.ts'
+import { afterWaitingConnections } from './waiting-connections.ts'
 
 /** Reads of more keys than this wait for a thread instead of holding up the event loop. */
 const SYNCHRONOUS_KEYS_MAX = 64
@@ -98,7 +99,7 @@ class FilesystemStorage implements Storage {
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({
     commit: batches => this.#commit(batches),
-    turn: () => new Promise(resolve => setImmediate(resolve))
+    turn: () => new Promise(resolve => setImmediate(() => resolve(afterWaitingConnections())))
   })
   /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
   readonly #damaged = new Map<string, Uint8Array>()
@@ -180,6 +181,7 @@ class FilesystemStorage implements Storage {
     while (left > 0 && bounds !== undefined) {
       const page = { ...bounds, isBackwards, rowsMax: Math.min(left, rowsMax) }
       const rows = await this.#reading(engine => engine.page(page))
+      await afterWaitingConnections()
       const last = rows.at(-1)
       if (last === undefined) return
       // A copy: the caller owns the bytes of the rows that it was given.

@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { filesystemError } from '../../../adapters/filesystem/filesystem-error.ts'
 import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { giveWayToConnections } from '../../../adapters/filesystem/waiting-connections.ts'
 import type { HandedSockets } from '../../../adapters/libp2p/admission/handed-sockets.nodejs.ts'
 import { loadTransports, nodejsTransports } from '../../../adapters/libp2p/transports.nodejs.ts'
 import { isStoreError, StoreError } from '../../../core/errors.ts'
@@ -62,6 +63,8 @@ export interface AppStore extends Pick<
  */
 const inner = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
 const lockedRetryMs = 200
+/** The tabs are back by then. Later on, a stranger's connections must not slow the storage down. */
+const givingWayMs = 120_000
 
 export function openAppStore(settings: StoreSettings): Promise<AppStore> {
   return open(settings).catch((error: unknown) => {
@@ -126,6 +129,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       // Bun and Deno may not know the idle time.
       idleMs: loop.nodeTiming?.idleTime || loop.now()
     }))
+    setTimeout(giveWayToConnections(), givingWayMs).unref()
     const monitor = new Monitor(peer)
     return {
       peer,

@@ -1,0 +1,47 @@
+/**
+ * Lets the storage give way while new connections wait. Node.js accepts one in each round of its
+ * loop. After a deploy a thousand tabs connect, and the start's own work makes a round take 80 ms.
+ * A health check would then wait behind them for ten seconds. That work moves on by scans and
+ * commits, so without those the rounds are short.
+ *
+ * A process has one loop, so all its storages share this state.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { setImmediate } from 'node:timers'
+
+const accepted = 'net.server.socket'
+const holdMsMax = 500
+
+/** True from a new connection until a round has had none. A lone one costs an empty round. */
+let mayMoreWait = false
+let hasAccepted = false
+let hold: (PromiseWithResolvers<void> & { readonly endMs: number }) | undefined
+
+/** The storages give way until the returned function is called. */
+export function giveWayToConnections(): () => void {
+  const note = (): void => {
+    if (!mayMoreWait) setImmediate(endRound)
+    mayMoreWait = hasAccepted = true
+  }
+  subscribe(accepted, note)
+  return () => void unsubscribe(accepted, note)
+}
+
+/**
+ * A scan awaits this for each page, and a commit before it begins.
+ * `undefined` if no connections wait.
+ */
+export function afterWaitingConnections(): Promise<void> | undefined {
+  if (!mayMoreWait) return undefined
+  hold ??= { ...Promise.withResolvers<void>(), endMs: performance.now() + holdMsMax }
+  return hold.promise
+}
+
+function endRound(): void {
+  mayMoreWait = hasAccepted
+  hasAccepted = false
+  if (mayMoreWait) setImmediate(endRound)
+  if (hold === undefined || (mayMoreWait && performance.now() < hold.endMs)) return
+  hold.resolve()
+  hold = undefined
+}
