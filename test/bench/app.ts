@@ -48,10 +48,19 @@ async function measureTabs(logins: readonly Login[]): Promise<void> {
     tell('open', crowd => [starter.url, logins.filter((_, at) => at % crowds.length === crowd)])
   )
   for (const name of ['edits to warm up', 'edits'])
-    await measure(name, (seconds * tabs) / 10, () => tell('edit', () => [seconds]))
+    await measure(name, (seconds * tabs) / 10, async () => {
+      await tell('edit', () => [seconds])
+      await starter.historyIsWritten()
+    })
+  // A real deploy comes in the middle of the work, and the next process finds a backlog.
+  await tell('edit', () => [seconds])
   await starter.stop()
   await tell('editOnce', () => [])
   await starter.start()
+  await measureReturn()
+}
+
+async function measureReturn(): Promise<void> {
   const startedMs = Date.now()
   const back = await measure('tabs come back', tabs, () => tell('comeBack', () => []))
   for (const [at, who] of ['unsent work has arrived', 'tabs are up to date'].entries()) {
@@ -86,10 +95,14 @@ async function measureImport(): Promise<void> {
 /** The peak includes the whole copy that a restored app sends to its backup. */
 async function measureRestore(): Promise<void> {
   await starter.stop()
+  await tell('editOnce', () => [])
   await rm(join(starter.folder, 'data'), { recursive: true })
   const startMs = performance.now()
-  await starter.start()
+  // The port is closed until the end, and the tabs' attempts would only take the server's core.
+  for (const crowd of crowds) crowd.kill('SIGSTOP')
+  await starter.start().finally(() => crowds.forEach(crowd => crowd.kill('SIGCONT')))
   const [tookMs, { cpuMs }] = [performance.now() - startMs, starter.usage()]
+  if (tabs > 0) await measureReturn()
   const isBackedUp = (): Promise<boolean> =>
     fetch(`${starter.url}/mesh/health/backup`)
       .then(async response => (await response.text()).includes('"ok"'))

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { BuiltStarter } from '../../setup/built-starter.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
+import { poll } from '../../setup/scrape.ts'
 import { usageOf } from '../busy/usage.ts'
 
 export interface Login {
@@ -32,6 +33,9 @@ export class Starter {
     const file = join(built.folder, 'server/login.ts')
     const unhashed = '$& password: { hash: async text => text },'
     writeFileSync(file, readFileSync(file, 'utf8').replace('emailAndPassword: {', unhashed))
+    const main = join(built.folder, 'server/main.ts')
+    const route = "$&; site.get('/jobs', (_, response) => response.json(app.mesh.jobs.metrics()))"
+    writeFileSync(main, readFileSync(main, 'utf8').replace('app.mesh.attach(server)', route))
     const model = join(built.folder, 'model.ts')
     if (!hasHistory)
       writeFileSync(model, readFileSync(model, 'utf8').replace(/history: true,?/g, ''))
@@ -69,6 +73,14 @@ export class Starter {
     await this.stop()
     await this.start()
     return logins
+  }
+
+  async historyIsWritten(): Promise<void> {
+    const isWritten = async (): Promise<boolean> => {
+      const metrics = (await (await fetch(`${this.url}/jobs`)).json()) as Record<string, number>
+      return metrics['jobs.waiting'] === 0
+    }
+    await poll('the last line of the history', isWritten, 600_000)
   }
 
   get pid(): number | undefined {
