@@ -10,12 +10,17 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setImmediate } from 'node:timers'
 
 const accepted = 'net.server.socket'
-const holdMsMax = 500
+/**
+ * Requests that need the storage wait too. If those timed out, their repeats would bring ever more
+ * connections. So all holds of one start together are shorter than a request's timeout.
+ */
+const holdMsMax = { one: 500, all: 3000 } as const
 
 /** True from a new connection until a round has had none. A lone one costs an empty round. */
 let mayMoreWait = false
 let hasAccepted = false
-let hold: (PromiseWithResolvers<void> & { readonly endMs: number }) | undefined
+let leftMs = 0
+let hold: (PromiseWithResolvers<void> & { readonly sinceMs: number }) | undefined
 
 /** The storages give way until the returned function is called. */
 export function giveWayToConnections(): () => void {
@@ -23,6 +28,7 @@ export function giveWayToConnections(): () => void {
     if (!mayMoreWait) setImmediate(endRound)
     mayMoreWait = hasAccepted = true
   }
+  leftMs = holdMsMax.all
   subscribe(accepted, note)
   return () => void unsubscribe(accepted, note)
 }
@@ -32,8 +38,8 @@ export function giveWayToConnections(): () => void {
  * `undefined` if no connections wait.
  */
 export function afterWaitingConnections(): Promise<void> | undefined {
-  if (!mayMoreWait) return undefined
-  hold ??= { ...Promise.withResolvers<void>(), endMs: performance.now() + holdMsMax }
+  if (!mayMoreWait || leftMs <= 0) return undefined
+  hold ??= { ...Promise.withResolvers<void>(), sinceMs: performance.now() }
   return hold.promise
 }
 
@@ -41,7 +47,10 @@ function endRound(): void {
   mayMoreWait = hasAccepted
   hasAccepted = false
   if (mayMoreWait) setImmediate(endRound)
-  if (hold === undefined || (mayMoreWait && performance.now() < hold.endMs)) return
+  if (hold === undefined) return
+  const heldMs = performance.now() - hold.sinceMs
+  if (mayMoreWait && heldMs < Math.min(holdMsMax.one, leftMs)) return
+  leftMs -= heldMs
   hold.resolve()
   hold = undefined
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { afterWaitingConnections } from '../../../src/adapters/filesystem/waiting-connections.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { backEnd, listening } from './app.ts'
 
@@ -34,7 +35,7 @@ test.each([
   expect(await acceptedDuring(call)).toBe(count)
 })
 
-test('connections that never stop coming do not stop the storage', async () => {
+test('connections that never stop coming hold the storage up only at first', async () => {
   const { mesh } = await backEnd()
   const accept = (): void => {
     channel('net.server.socket').publish({ socket: new Socket() })
@@ -43,6 +44,7 @@ test('connections that never stop coming do not stop the storage', async () => {
   let next = setImmediate(accept)
   onTestFinished(() => clearImmediate(next))
   await new Promise(resolve => setImmediate(resolve))
-  await mesh.peer.put(['list', 'item'], null, 'value')
-  expect((await mesh.peer.range('list')).entries).toHaveLength(1)
+  expect(afterWaitingConnections()).toBeDefined()
+  for (let item = 0; item < 10; item++) await mesh.peer.put(['list', `${item}`], null, 'value')
+  expect(afterWaitingConnections()).toBeUndefined()
 })

@@ -63,7 +63,7 @@ export interface AppStore extends Pick<
  */
 const inner = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
 const lockedRetryMs = 200
-/** The tabs are back by then. Later on, a stranger's connections must not slow the storage down. */
+/** The tabs of the last run have all connected by then. */
 const givingWayMs = 120_000
 
 export function openAppStore(settings: StoreSettings): Promise<AppStore> {
