@@ -223,12 +223,12 @@ describe('names', () => {
   test('the pages name all benchmarks and long runs, and no others', () => {
     const named = (script: string): ReadonlySet<string> =>
       new Set(
-        [...pages, 'test/long/README.md'].flatMap(page =>
+        [...pages, 'test/long/README.md', 'test/bench/README.md'].flatMap(page =>
           matchesIn(readText(page), new RegExp(String.raw`npm run ${script} -- ([a-z][\w-]*)`, 'g'))
         )
       )
     const benchmarks = projectFiles('test/bench/*.ts').map(file => basename(file, '.ts'))
-    expect(named('bench'), 'correct docs/performance.md').toEqual(
+    expect(named('bench'), 'correct test/bench/README.md').toEqual(
       new Set(benchmarks.filter(name => name !== 'run'))
     )
     expect(named('long'), 'correct test/long/README.md').toEqual(
