@@ -15,6 +15,12 @@ export interface ListedFailure {
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
   '1176e24': [
     {
+      file: 'test/e2e/site.test.ts',
+      titles: ['the site finds a page by search, fits a phone, and has llms.txt'],
+      kind: 'inside',
+      reason: 'Its site takes in the READMEs of `src/`, which link to pages that its manual lacks.'
+    },
+    {
       file: 'test/nodejs/teams/rules.test.ts',
       titles: [''],
       kind: 'inside',
