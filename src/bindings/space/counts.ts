@@ -24,6 +24,8 @@ interface Seen {
   hasChanged: boolean
   /** What deletes have subtracted since the last recount, beside other servers. */
   freed: number
+  /** What all checked writes have subtracted, and what those have that are on the disk. */
+  readonly subtracted: { checked: number; stored: number }
   tookMs: number
 }
 
@@ -39,8 +41,8 @@ export class Counts {
   filesOf: ((user: string) => Promise<FileGroups>) | undefined
   readonly #parts: MeasureParts
   readonly #recounts: Recounts
-  /** The keys whose next change is counted already. */
-  readonly #expected = new RecentMap<string, number>(expectedMax)
+  /** The keys whose next change is counted already, with what to do when it is stored. */
+  readonly #expected = new RecentMap<string, { changes: number; stored: () => void }>(expectedMax)
   readonly #seen = new WeakMap<Account, Seen>()
 
   constructor(parts: MeasureParts & Worker) {
@@ -69,7 +71,7 @@ export class Counts {
     const bytesMax = this.bytesMaxOf(name) ?? Infinity
     // A write over HTTP is checked before it is made, and may then replace less than it was to.
     const isSure = client !== this.#parts.peer.peerId
-    if (isSure) this.#expected.set(id, (this.#expected.get(id) ?? 0) + 1)
+    if (isSure) this.#expect(id, this.#seenOf(account), bytes)
     this.ledger.add(account, isSure ? bytes : Math.max(bytes, 0), bytesMax)
     // Two servers may each subtract the same entry.
     const seen = this.#seenOf(account)
@@ -125,17 +127,32 @@ export class Counts {
   }
 
   #seenOf(account: Account): Seen {
-    const seen = this.#seen.get(account) ?? { hasChanged: true, freed: 0, tookMs: 0 }
+    const seen = this.#seen.get(account) ?? {
+      hasChanged: true,
+      freed: 0,
+      subtracted: { checked: 0, stored: 0 },
+      tookMs: 0
+    }
     this.#seen.set(account, seen)
     return seen
+  }
+
+  #expect(id: string, { subtracted }: Seen, bytes: number): void {
+    const checked = (subtracted.checked -= Math.min(bytes, 0))
+    this.#expected.set(id, {
+      changes: (this.#expected.get(id)?.changes ?? 0) + 1,
+      stored: () => void (subtracted.stored = Math.max(subtracted.stored, checked))
+    })
   }
 
   /** It may be a write of a back end or of another server, an expiry or an import. */
   #changed(key: Uint8Array): void {
     const id = toMapKey(key)
     const expected = this.#expected.take(id)
-    if (expected !== undefined)
-      return expected > 1 ? this.#expected.set(id, expected - 1) : undefined
+    if (expected !== undefined) {
+      expected.stored()
+      return --expected.changes > 0 ? this.#expected.set(id, expected) : undefined
+    }
     const list = nameText(partsOf(key)?.[0] ?? key)
     const team = list.startsWith(`${teamListName}:`) ? teamOfName(list) : undefined
     if (team !== undefined) {
@@ -199,7 +216,8 @@ export class Counts {
   }
 
   async #countEntries(account: Account): Promise<boolean> {
-    const before = account.entryBytes
+    const { subtracted } = this.#seenOf(account)
+    const [before, storedBefore] = [account.entryBytes, subtracted.stored]
     const teams = new Map<string, boolean>()
     const measured = await measuredBytes(this.#parts, account.name, async team => {
       if (!teams.has(team)) teams.set(team, await this.#isTeam(team))
@@ -207,7 +225,9 @@ export class Counts {
     })
     // The reads may have met or missed each write of the meantime. A count that fits both stays.
     const [estimate, added] = [account.entryBytes, account.entryBytes - before]
-    const [least, most] = [measured + Math.min(added, 0), measured + Math.max(added, 0)]
+    // They may also have met an entry that came and went, or whose delete was not stored yet.
+    const least = measured + Math.min(added, storedBefore - subtracted.checked)
+    const most = measured + Math.max(added, 0)
     const count = Math.max(Math.min(Math.max(estimate, least), most), 0)
     const hasAdditions = cellsOf(account.row, addedPrefix(account.row)).length > 0
     if (count === account.row['count']?.[1] && account.pending === 0 && !hasAdditions) return false

@@ -263,6 +263,25 @@ test('deleted keys are bounded too', async () => {
   await notes.delete('kept')
 })
 
+test('a recount that meets entries on their way out refuses no later write', async () => {
+  const { mesh, logIn } = await appOf({ teamBytesMax: 20_000 })
+  const notes = notesOf((await logIn('ben')).peer, 'home')
+  const counts =
+    (mesh.teams as unknown as InnerTeamServer).enforcement.counts ?? expect.unreachable()
+  const over = new AbortController()
+  const recounting = (async () => {
+    while (!over.signal.aborted) await counts.recount('team:home')
+  })()
+  const outcomes = new Set<unknown>()
+  for (let round = 0; round < 60; round++) {
+    outcomes.add(await outcomeOf(notes.put(`${round}`, letters(15_000))))
+    await notes.delete(`${round}`)
+  }
+  over.abort()
+  await recounting
+  expect([...outcomes]).toEqual(['taken'])
+})
+
 test('a user founds only so many teams, and ids that are no team share one bound', async () => {
   const { mesh, logIn } = await appOf({ teamBytesMax: 20_000, foundedMax: 1 })
   const { peer, teams, changed } = await logIn('cleo')
