@@ -169,7 +169,7 @@ function indexOf(grants: readonly Grant[]): Index {
   ]
   for (const grant of grants) {
     const [map, name] = [grant.exact ? byKey : byPrefix, toMapKey(grant.prefix)]
-    map.set(name, [...(map.get(name) ?? []), grant])
+    map.set(name, (map.get(name) ?? []).concat(grant))
   }
   const index = {
     byPrefix,

@@ -11,9 +11,12 @@ import { frameBytesMax } from '../../../core/limits.ts'
 const lengthBytes = 4
 const smallestBufferBytes = 4 * 1024
 const keptBufferBytes = 64 * 1024
+/** Most streams never have a frame that spans chunks, and a server has two for each tab. */
+const noBuffer = new Uint8Array(0)
 
 /**
  * Gets each frame without its length: kind and body, as a view that is valid during the call only.
+ * It is no `Buffer` of Node.js, whose `slice` would copy nothing and keep the whole chunk alive.
  */
 export type FrameSink = (frame: Uint8Array) => void
 
@@ -26,7 +29,7 @@ export class FrameDecoder {
   bodyBytesMax: number = frameBytesMax
   readonly #sink: FrameSink
   /** Start of a frame whose rest has not arrived. */
-  #pending: Uint8Array = new Uint8Array(smallestBufferBytes)
+  #pending: Uint8Array = noBuffer
   #pendingLength = 0
 
   constructor(sink: FrameSink) {
@@ -44,7 +47,8 @@ export class FrameDecoder {
     while (chunk.length - offset >= lengthBytes) {
       const end = offset + lengthBytes + this.#length(chunk, offset)
       if (end > chunk.length) break
-      this.#sink(chunk.subarray(offset + lengthBytes, end))
+      const start = offset + lengthBytes
+      this.#sink(new Uint8Array(chunk.buffer, chunk.byteOffset + start, end - start))
       offset = end
     }
     if (offset < chunk.length) this.#keep(chunk, offset, chunk.length)
@@ -68,14 +72,14 @@ export class FrameDecoder {
   #deliver(end: number): void {
     const frame = this.#pending.subarray(lengthBytes, end)
     this.#pendingLength = 0
-    if (this.#pending.length > keptBufferBytes) this.#pending = new Uint8Array(smallestBufferBytes)
+    if (this.#pending.length > keptBufferBytes) this.#pending = noBuffer
     this.#sink(frame)
   }
 
   #keep(chunk: Uint8Array, start: number, end: number): void {
     const needed = this.#pendingLength + end - start
     if (needed > this.#pending.length) {
-      const grown = new Uint8Array(Math.max(needed, this.#pending.length * 2))
+      const grown = new Uint8Array(Math.max(needed, this.#pending.length * 2, smallestBufferBytes))
       grown.set(this.#pending.subarray(0, this.#pendingLength))
       this.#pending = grown
     }
