@@ -16,6 +16,7 @@ import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
+import { openTables } from './open-tables.ts'
 import { nameEngineFiles } from './traced-engine.ts'
 
 /** First byte of every key: what the row is. */
@@ -84,7 +85,8 @@ export class LevelEngine {
     const level: Level = new Constructor(path, {
       keyEncoding: 'view',
       valueEncoding: 'view',
-      compression: false
+      compression: false,
+      ...openTables()
     })
     await level.open({ createIfMissing: mayCreate })
     try {

@@ -1,0 +1,17 @@
+/**
+ * How much of its files LevelDB keeps in memory. It maps each open table, and by itself it keeps
+ * 1,000 tables of 2 MB open. So the resident memory of a server would grow with its data, far past
+ * the size of a small host, and a supervisor that watches that figure would restart the server.
+ */
+import { getHeapStatistics } from 'node:v8'
+import type { OpenOptions } from 'classic-level'
+
+/** Node.js takes half of the memory of a small host or container for its heap. */
+const smallHeapBytesMax = 512 * 1024 * 1024
+/** The least that LevelDB allows: 64 tables of 1 MB, and ten other files. */
+const fewest = { maxOpenFiles: 74, maxFileSize: 1024 * 1024 } as const
+
+/** A read from a table that is closed takes longer, so a larger host keeps LevelDB's settings. */
+export function openTables(): OpenOptions {
+  return getHeapStatistics().heap_size_limit <= smallHeapBytesMax ? fewest : {}
+}
