@@ -16,6 +16,7 @@ import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
+import { ArrayBatch, readPage, type Level } from './level-memory.ts'
 import { openTables } from './open-tables.ts'
 import { nameEngineFiles } from './traced-engine.ts'
 
@@ -34,7 +35,8 @@ const INFO_LOGS = [INFO_LOG, 'LOG.old']
 /** The database's folder within that of the storage. */
 export const rowsFolder = 'rows'
 
-type Level = ClassicLevel<Uint8Array, Uint8Array>
+/** Smaller rows come with so much garbage that their chained batch is soon collected. */
+const largeRowBytes = 4096
 
 /**
  * Which rows a page may hold: keys at or after `from` (without `from` itself if `isBehind`) and
@@ -186,7 +188,7 @@ export class LevelEngine {
       highWaterMarkBytes: scanPageBytes
     })
     try {
-      const rows = await iterator.nextv(range.rowsMax)
+      const rows = await readPage(iterator, range.rowsMax)
       return rows.map(([key, row]) => [plain(key).subarray(1), plain(row)] as const)
     } finally {
       await iterator.close()
@@ -202,12 +204,16 @@ export class LevelEngine {
     total: number,
     aside: readonly StoredRow[]
   ): Promise<void> {
-    const batch = this.#level.batch()
+    const isLarge = operations.some(
+      each => each.type === 'put' && each.value.length > largeRowBytes
+    )
+    const batch = isLarge ? new ArrayBatch(this.#level) : this.#level.batch()
+    const allocate = isLarge ? (bytes: number) => Buffer.allocUnsafe(bytes) : reused
     for (const [key, row] of aside) batch.put(inSpace(Space.damaged, key), row)
     for (const operation of operations) {
       const key = inSpace(Space.row, operation.key)
       if (operation.type === 'put')
-        batch.put(key, encodeRow(operation.key, operation.value, reused))
+        batch.put(key, encodeRow(operation.key, operation.value, allocate))
       else batch.del(key)
     }
     batch.put(TOTAL_KEY, encodeTotal(total))
@@ -315,5 +321,5 @@ function inSpace(space: number, key: Uint8Array): Uint8Array {
 function encodeTotal(total: number): Uint8Array {
   const bytes = pooledBytes(8)
   new DataView(bytes.buffer, bytes.byteOffset).setFloat64(0, total)
-  return encodeRow(TOTAL_KEY, bytes, reused)
+  return encodeRow(TOTAL_KEY, bytes, pooledBytes)
 }
