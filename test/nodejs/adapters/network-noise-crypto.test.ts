@@ -56,6 +56,18 @@ describe('the native primitives of Noise', () => {
     }
   )
 
+  test('open a message of the handshake, which a connection keeps, into memory of its own', () => {
+    const key = testRandom.bytes(32)
+    const sealed = nodejsNoiseCrypto.chaCha20Poly1305Encrypt(
+      new Uint8Array(104),
+      nonce,
+      additional,
+      key
+    )
+    const opened = nodejsNoiseCrypto.chaCha20Poly1305Decrypt(sealed, nonce, additional, key)
+    expect(opened.subarray().buffer.byteLength).toBe(104)
+  })
+
   test('refuse any altered message, and a wrong nonce, key or context', () => {
     const key = testRandom.bytes(32)
     const sealed = bytes(

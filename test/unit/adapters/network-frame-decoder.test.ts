@@ -35,6 +35,14 @@ function split(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
 const payload = fc.uint8Array({ minLength: 1, maxLength: 300 })
 
 describe('the frame decoder', () => {
+  test('gives frames whose slices are copies, also of a Buffer', () => {
+    const kept: Uint8Array[] = []
+    new FrameDecoder(frame => kept.push(frame.slice())).push(
+      Buffer.from(framed(Uint8Array.of(1, 2)))
+    )
+    expect(kept.map(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([[1, 2]])
+  })
+
   test('delivers the same frames however the stream is chunked', () => {
     fc.assert(
       fc.property(

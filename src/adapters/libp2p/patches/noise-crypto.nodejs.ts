@@ -75,13 +75,10 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
     const sealed = gathered(ciphertext)
     const textBytes = sealed.length - tagBytes
     if (textBytes < nativeBytesMin) {
-      const opened = portableCipher.open(
-        key,
-        nonce,
-        sealed,
-        additional,
-        Buffer.allocUnsafe(textBytes)
-      )
+      // Only a handshake has additional data. libp2p keeps its bytes for as long as the connection
+      // lasts, and with them it would keep 64 kB of the pool of Node.js.
+      const target = additional.length > 0 ? Buffer.alloc(textBytes) : Buffer.allocUnsafe(textBytes)
+      const opened = portableCipher.open(key, nonce, sealed, additional, target)
       if (opened === null)
         throw new StoreError('ERR_WIRE_MALFORMED', 'A message could not be authenticated.')
       return opened
