@@ -16,7 +16,8 @@ export interface MeasureParts {
   readonly signal: AbortSignal
 }
 
-const page = { limit: 1000, bytesMax: 1_000_000 }
+/** Larger pages would outlive the young heap, and a large team would fill the old one with them. */
+const page = { limit: 128, bytesMax: 1_000_000 }
 /** What follows the hash of a founder in each name that a grant for founding covers. */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
