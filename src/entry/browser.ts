@@ -7,7 +7,7 @@
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { rebuilding } from '../adapters/indexeddb/earlier-releases/rebuilding.ts'
-import { rowMigration } from '../store/disk/row-format.ts'
+import { rowMigration } from '../store/disk/earlier-releases/row-migration.ts'
 import * as firstDatabase from '../adapters/indexeddb/earlier-releases/first-database.ts'
 import * as migration from '../store/disk/earlier-releases/migration/migration.ts'
 import * as storedOutbox from '../store/outbox/stored-overlay.ts'

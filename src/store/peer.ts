@@ -61,7 +61,7 @@ import type {
   MembershipChange
 } from './api/members.ts'
 import { planChange } from './cluster/change-plan.ts'
-import { placement, ringInfo } from './cluster/peer-view.ts'
+import { placement, ringInfo } from './cluster/ring-view.ts'
 import { writeBatch, type BatchParts } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'

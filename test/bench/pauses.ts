@@ -144,17 +144,14 @@ step('the first write', () => {
   peer.put(2, { ...put, timeoutMs: 5000 })
 })
 for (const newcomer of newcomers) {
-  step(
-    'another one joins',
-    () => void peer.membership.gossip(newcomer.peerId, encodeMember(newcomer))
-  )
+  step('another one joins', () => void peer.gossip.receive(newcomer.peerId, encodeMember(newcomer)))
   step('a timer', () => peer.wake())
 }
 for (const [index, newcomer] of newcomers.entries())
   step(
     'one that joined is up',
     () =>
-      void peer.membership.gossip(
+      void peer.gossip.receive(
         newcomer.peerId,
         encodeMember(recordOf(memberCount + index + 1, 'up', 2))
       )

@@ -7,7 +7,12 @@ import { prng } from '../../src/core/prng.ts'
 import type { Io } from '../../src/protocol/machine/io.ts'
 import { spawn } from '../../src/protocol/machine/task.ts'
 import type { ClusterConfiguration } from '../../src/protocol/membership/hello.ts'
-import type { MembershipParts } from '../../src/protocol/membership/membership.ts'
+import { Gossip } from '../../src/protocol/membership/gossip.ts'
+import {
+  Membership,
+  type MembershipOptions,
+  type MembershipParts
+} from '../../src/protocol/membership/membership.ts'
 import type { Compared } from '../../src/protocol/partition/comparison.ts'
 import { MemberPeer } from '../../src/protocol/roles/member-peer.ts'
 import type { Message } from '../../src/protocol/wire/messages.ts'
@@ -67,13 +72,12 @@ export function peerOf(
 }
 
 /** What a `Membership` needs of a peer without connections. */
-export function loneParts(io: Io): MembershipParts {
+function loneParts(io: Io): MembershipParts {
   const nothing = (): void => undefined
   const others = {
     detector: { connectedPeers: () => [], ping: nothing },
     neighbourhood: { neighbours: new Set<PeerId>() },
     viewPolling: { takesTurn: () => true },
-    recognition: { ignores: () => false },
     member: undefined,
     gate: { isClient: false, clients: new Map(), accepts: () => true, isOperator: () => true }
   }
@@ -85,6 +89,13 @@ export function loneParts(io: Io): MembershipParts {
     membersChanged: nothing,
     rolledBack: nothing
   }
+}
+
+/** A view by itself, with the machine that takes gossip into it. */
+export function loneMembership(io: Io, options: MembershipOptions) {
+  const parts = { ...loneParts(io), recognition: { ignores: () => false } }
+  const membership = new Membership(parts, options)
+  return Object.assign(membership, { gossip: new Gossip({ ...parts, membership }, options) })
 }
 
 /** One peer compares itself with another. `carry` takes each message from one to the other. */

@@ -5,7 +5,8 @@
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { awaited, teamsActionName } from '../../support/action-keys.ts'
+import { teamsActionName } from '../../support/action-keys.ts'
+import { awaited } from '../../support/awaited.ts'
 import { pause, type Surroundings } from '../../support/surroundings.ts'
 import type { StoredAction } from './stored.ts'
 

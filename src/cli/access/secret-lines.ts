@@ -4,12 +4,8 @@
  */
 import { StoreError } from '../../core/errors.ts'
 import { exactMark, isCommentLine, trimmedLines } from '../../core/text/pasted-text.ts'
-import {
-  isCreatedSecret,
-  secretWarning,
-  secretProblem,
-  secretRefusal
-} from '../../store/input/secret.ts'
+import { secretProblem, secretRefusal } from '../../store/input/secret.ts'
+import { isCreatedSecret, secretWarning } from '../../store/input/secret-warning.ts'
 
 /** Tools that print base64 or hexadecimal digits wrap their lines at 60 to 80 characters. */
 const FULL_LINE = /^[\w+/-]{60,80}$/

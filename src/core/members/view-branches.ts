@@ -9,7 +9,7 @@ import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
 import { viewBranchesMax } from '../limits.ts'
 import { memberContentHash, type MemberRecord } from './member-record.ts'
-import { addWords, subtractWords, type SumWords } from '../merkle/trie-sum.ts'
+import { addWords, subtractWords, type SumWords } from '../merkle/sum-words.ts'
 
 /** Target number of members per branch. */
 const BRANCH_MEMBERS = 16

@@ -3,7 +3,8 @@
  * entries is a leaf, which holds them side by side in one array, in no order; one with more has 16
  * children. Each node knows the sum and the number of the entries below it.
  */
-import { addEntry, addWords, subtractEntry, subtractWords, type TrieSum } from './trie-sum.ts'
+import { addEntry, subtractEntry, type TrieSum } from './trie-sum.ts'
+import { addWords, subtractWords } from './sum-words.ts'
 
 /**
  * Takes an entry: the first 64 bits of its position and its hash, as 32-bit halves. Returns false

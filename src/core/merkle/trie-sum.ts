@@ -3,6 +3,7 @@
  * others (an incremental multiset hash: Bellare & Micciancio 1997). See `merkle-trie.ts` for its
  * limits against an adversary.
  */
+import { type SumWords, addWords, subtractWords } from './sum-words.ts'
 
 /** Sum over a set of entries. */
 export interface TrieSum {
@@ -10,12 +11,6 @@ export interface TrieSum {
   readonly high: number
   readonly low: number
   readonly count: number
-}
-
-/** The 64 bits of a sum, while it is being made. */
-export interface SumWords {
-  high: number
-  low: number
 }
 
 export const noSum: TrieSum = { high: 0, low: 0, count: 0 }
@@ -30,20 +25,6 @@ export function addEntry(sum: SumWords, a: number, b: number, c: number, d: numb
 export function subtractEntry(sum: SumWords, a: number, b: number, c: number, d: number): void {
   mix(a, b, c, d)
   subtractWords(sum, mixedHigh, mixedLow)
-}
-
-/** Adds modulo 2^64. */
-export function addWords(sum: SumWords, high: number, low: number): void {
-  const total = sum.low + low
-  sum.low = total >>> 0
-  sum.high = (sum.high + high + (total > 0xffff_ffff ? 1 : 0)) >>> 0
-}
-
-/** Subtracts modulo 2^64. */
-export function subtractWords(sum: SumWords, high: number, low: number): void {
-  const borrow = sum.low < low ? 1 : 0
-  sum.low = (sum.low - low) >>> 0
-  sum.high = (sum.high - high - borrow) >>> 0
 }
 
 export function equalSums(a: TrieSum, b: TrieSum): boolean {

@@ -23,7 +23,6 @@ import { StoreError } from '../errors.ts'
 import { identifierBytes, type RequestId } from '../identifiers.ts'
 import { frameBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
 import {
-  bytesAtHand,
   expiring,
   nothingSuperseded,
   type Seen,
@@ -152,67 +151,6 @@ function checkSiblings(context: CausalContext, siblings: readonly Sibling[]): vo
 
 export function malformed(what: string): StoreError {
   return new StoreError('ERR_WIRE_MALFORMED', `The bytes are not a valid record: ${what}.`)
-}
-
-const RECORD_BYTES_MIN = 128
-
-/**
- * Writes the fields of a record into the current message.
- *
- * @throws `ERR_VALUE_TOO_LARGE`: what could not be read back is not written
- */
-export function writeRecord(out: Writer, record: StoredRecord): void {
-  const { context, siblings } = record
-  out.message(1, nested => writeContext(nested, context))
-  for (const sibling of siblings) {
-    const start = out.begin(
-      2,
-      48 + (sibling.value instanceof Uint8Array ? sibling.value.length : 0)
-    )
-    writeSibling(out, sibling)
-    out.end(start)
-  }
-}
-
-/** About as many bytes as {@link writeRecord} writes. */
-export function recordBytesGuess(record: StoredRecord): number {
-  return 72 * record.siblings.length + bytesAtHand(record)
-}
-
-/** The bytes of a record, as a copy of their own. */
-export function encodeRecord(record: StoredRecord): Uint8Array {
-  const out = new Writer(sizeGuess(record))
-  writeRecord(out, record)
-  return out.take(0)
-}
-
-function writeSibling(out: Writer, sibling: Sibling): void {
-  const { value } = sibling
-  if (value !== undefined && value.length > valueBytesMax) throw valueTooLarge(value.length)
-  out.message(1, nested => writeDot(nested, sibling.dot))
-  out.hex(2, sibling.request)
-  out.uint(3, sibling.wallTime)
-  if (value instanceof Uint8Array) out.bytes(4, value, true)
-  else if (value !== undefined) out.uint(5, value.length)
-  out.uint(6, sibling.clusterMs)
-  for (const write of sibling.superseded) out.message(7, nested => writeSuperseded(nested, write))
-  out.uint(8, sibling.expiresAtMs ?? 0)
-}
-
-function sizeGuess(record: StoredRecord): number {
-  const dots = record.context.vector.size + record.context.loose.length
-  return record.siblings.reduce(
-    (bytes, { value, superseded }) =>
-      bytes + (value?.length ?? 0) + superseded.length * 48 + RECORD_BYTES_MIN,
-    RECORD_BYTES_MIN + dots * 26
-  )
-}
-
-function valueTooLarge(bytes: number): StoreError {
-  return new StoreError(
-    'ERR_VALUE_TOO_LARGE',
-    `A value of ${bytes} bytes exceeds ${valueBytesMax}.`
-  )
 }
 
 const REPEATED_WRITES = [2] as const

@@ -12,7 +12,7 @@ import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../protocol/inspection/inspector.ts'
 import { memberCode } from '../../store/service/member-code.ts'
 import { releasedPlatform, type ReleasedPlatform } from '../earlier-releases/released-platform.ts'
-import { rowMigration } from '../../store/disk/row-format.ts'
+import { rowMigration } from '../../store/disk/earlier-releases/row-migration.ts'
 
 export function platformWith(
   network: Pick<Libp2pNetworkOptions, 'transports' | 'published'>

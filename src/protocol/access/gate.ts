@@ -1,48 +1,27 @@
 /**
- * The one place that decides whether a message of another peer is processed. It holds the ticket of
- * each connection.
+ * Decides who is let in, and holds the ticket of each connection. A peer without a valid ticket is
+ * disconnected. What a client may then ask of a member is in `rights.ts`.
  *
- * A peer without a valid ticket is disconnected. A client may send only what the table of messages
- * opens to `anyone`, under its grants. Clients are in no view and unknown to the failure detector.
- * So they are never owners, fallbacks or vouchers, their presence lets no cluster time pass, and
- * their tickets reach only the peers that they connect to.
+ * Clients are in no view and unknown to the failure detector. So they are never owners, fallbacks
+ * or vouchers, their presence lets no cluster time pass, and their tickets reach only the peers
+ * that they connect to.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax } from '../../core/limits.ts'
-import {
-  grantsKey,
-  grantsList,
-  hasLabels,
-  itemsMaxOf,
-  type Grant,
-  type Right
-} from '../../core/members/grants.ts'
-import { grantsRoom } from '../../core/members/room-grants.ts'
 import type { MemberRecord, MemberVerifier } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import {
   checkTicket,
   hasExpired,
-  limitsOf,
   termsOf,
   type Admittance,
   type TicketTerms
 } from '../../core/members/ticket.ts'
-import type { WriteCheck } from '../../core/write-check.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Greeting, Refusal } from '../membership/hello.ts'
 import type { Membership } from '../membership/membership.ts'
-import {
-  isForAnyone,
-  ticketsOf,
-  type ClientMessage,
-  type KeyCopy,
-  type Message,
-  type MessageOf
-} from '../wire/messages.ts'
-import { refusalOf } from '../wire/refusals.ts'
-import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
+import { ticketsOf } from '../wire/messages.ts'
 
 /**
  * The longest time between two looks at the wall clock, the least between two tickets of a peer,
@@ -76,15 +55,8 @@ export interface GateParts {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
-  readonly writeCheck: WriteCheck
   readonly revocations: { has(peer: PeerId): boolean }
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
-  readonly member:
-    | { readonly quotas: { takes(client: PeerId, request: ClientRequest, nowMs: number): boolean } }
-    | undefined
-  readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
-  readonly clocks: { tell(peer: PeerId, askedMs: number): void }
-  readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
 
 export class Gate extends Machine<GateParts> {
@@ -190,55 +162,6 @@ export class Gate extends Machine<GateParts> {
     return pass !== undefined && !hasExpired(pass.terms, this.io.now.wallMs)
   }
 
-  /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
-  fromClient(from: PeerId, message: Message): ClientRequest | undefined {
-    if (this.#termsOfClient(from) === undefined) this.disconnect(from)
-    else if (isForAnyone(message)) return this.#screen(from, message)
-    this.io.count('refused.ERR_FORBIDDEN')
-    return undefined
-  }
-
-  /**
-   * Asked before a watcher is notified, because a lease may outlive the ticket that it was taken
-   * under.
-   */
-  mayRead(peer: PeerId, key: Uint8Array): boolean {
-    return this.isMember(peer) || grantsKey(this.#grantsOf(peer), 'read', key)
-  }
-
-  /** The same for all items of a list. */
-  mayList(peer: PeerId, prefix: Uint8Array): boolean {
-    return this.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
-  }
-
-  /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
-  mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
-    return this.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
-  }
-
-  /** A handoff would pass the application's check by, and devices send their writes as puts. */
-  mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
-    if (this.isMember(peer)) return true
-    const grants = this.#grantsOf(peer)
-    if (this.parts.writeCheck.judge !== undefined || hasLabels(grants)) return false
-    return isOwnWrite(peer, grants, entry)
-  }
-
-  /** The bound on the list in which this peer writes an item, if it has one. */
-  itemsMax(peer: PeerId, key: Uint8Array): number | undefined {
-    const grants = this.clients.get(peer)?.terms.grants
-    return grants && itemsMaxOf(grants, key)
-  }
-
-  /**
-   * The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a
-   * client gets twice its watches.
-   */
-  leasesMax(peer: PeerId): number {
-    const terms = this.clients.get(peer)?.terms
-    return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
-  }
-
   /** With a secret every member is one. */
   isOperator(ticket: Uint8Array | undefined): boolean {
     return this.#options.configuration.hasAuthority !== true || termsOf(ticket)?.role === 'operator'
@@ -288,35 +211,6 @@ export class Gate extends Machine<GateParts> {
     pass.terms = terms
     pass.ticket = ticket.slice()
     this.#watchExpiry(peer, terms)
-  }
-
-  /** A client is told the time and the members. What it says about them is ignored. */
-  #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
-    if (message.type === 'tickets') this.renewed(from, message.ticket)
-    else if (message.type === 'ping')
-      this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
-    else if (message.type === 'view-summary' || message.type === 'view-records')
-      this.parts.membership.answerClient(from, message)
-    else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
-    else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
-    else if (this.parts.member?.quotas.takes(from, message, this.nowMs) !== true) {
-      this.io.count('refused.ERR_OVERLOADED')
-      this.io.send(from, refusalOf(message, 'overloaded'))
-    } else if (isGranted(this.#grantsOf(from), message)) return message
-    else {
-      this.io.count('refused.ERR_FORBIDDEN')
-      this.io.send(from, refusalOf(message, 'forbidden'))
-    }
-    return undefined
-  }
-
-  #grantsOf(client: PeerId): readonly Grant[] {
-    return this.#termsOfClient(client)?.grants ?? []
-  }
-
-  #termsOfClient(peer: PeerId): TicketTerms | undefined {
-    const terms = this.clients.get(peer)?.terms
-    return terms === undefined || hasExpired(terms, this.io.now.wallMs) ? undefined : terms
   }
 
   #watchExpiry(peer: PeerId, terms: TicketTerms): void {

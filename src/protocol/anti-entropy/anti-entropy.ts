@@ -17,7 +17,7 @@ import { Machine, Timer } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
-import { sharedPartitions } from '../partition/routing.ts'
+import { sharedPartitions } from '../partition/co-owners.ts'
 
 export const antiEntropyMs = {
   /** Time in which a peer compares itself once with each co-owner. */

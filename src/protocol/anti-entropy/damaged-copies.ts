@@ -2,14 +2,9 @@
 import type { CompletionParts } from '../handoff/completion.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import {
-  encodeRow,
-  keyOfRow,
-  parseHintKey,
-  prefixes,
-  rowKey,
-  settledRingKey
-} from '../machine/storage-layout.ts'
+import { keyOfRow, prefixes, rowKey, settledRingKey } from '../machine/storage-layout.ts'
+import { encodeRow } from '../replica/value-row-writes.ts'
+import { parseHintKey } from '../handoff/hint-keys.ts'
 import type { Task } from '../machine/task.ts'
 import { indexHeaderBytes } from '../partition/index-rows.ts'
 import { ownersOf } from '../partition/routing.ts'

@@ -21,6 +21,7 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { emptyRecord, isDeleted, valueBytes } from '../../core/versions/record.ts'
 import type { Gate } from '../access/gate.ts'
+import type { Rights } from '../access/rights.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { rowKey } from '../machine/storage-layout.ts'
@@ -89,6 +90,7 @@ export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'g
   readonly replica: Replica
   readonly time: ClusterTime
   readonly gate: Gate
+  readonly rights: Rights
 }
 
 export class FeedServer extends Machine<FeedServerParts> {
@@ -139,7 +141,7 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 
   *#answer(from: PeerId, request: Request): Task<Answer | ReplicaStatus> {
-    const { routing, logs, livePages, time, gate } = this.parts
+    const { routing, logs, livePages, time, rights } = this.parts
     const partition = partitionOfList(routing.ring(), request.list)
     if (!servesFeed(this.parts, partition)) return 'not-owner'
     const log = yield* logs.open(request.list)
@@ -156,7 +158,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     const found =
       typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
     if (!servesFeed(this.parts, partition)) return 'not-owner'
-    if (!gate.mayList(from, log.prefix)) return 'forbidden'
+    if (!rights.mayList(from, log.prefix)) return 'forbidden'
     // A row that turned out to be damaged is in the sum, and not in the page.
     if (found === 'failed' || log.tally !== tally) return 'failed'
     const standing = { mayLag: mayLag(this.parts, log) }

@@ -19,7 +19,7 @@ import {
 } from '../../core/limits.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
-import type { Gate } from '../access/gate.ts'
+import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { CoOwners, type CoOwnersParts } from './co-owners.ts'
@@ -61,7 +61,7 @@ interface LiveList {
 export interface LivePagesParts extends StandingParts, CoOwnersParts {
   /** Has every connected peer, clients too. */
   readonly wireVersions: ReadonlyMap<PeerId, number>
-  readonly gate: Gate
+  readonly rights: Rights
 }
 
 export class LivePages extends Machine<LivePagesParts> {
@@ -76,7 +76,7 @@ export class LivePages extends Machine<LivePagesParts> {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
       const isConnected = peer === this.parts.routing.self || this.parts.wireVersions.has(peer)
       if (!isConnected || !this.#held.hasRoom(peer, watchersMax)) return 0
-      if (this.#held.heldBy(peer) >= this.parts.gate.leasesMax(peer)) return 0
+      if (this.#held.heldBy(peer) >= this.parts.rights.leasesMax(peer)) return 0
       this.#held.take(peer, 1)
     }
     const live = this.#lists.get(log.name) ?? this.#begin(log)
@@ -170,7 +170,7 @@ export class LivePages extends Machine<LivePagesParts> {
     for (const [peer, lease] of live.leases) {
       lease.bytesLeft -= page.items.length
       // A lease may outlive the ticket that it was taken under.
-      if (lease.bytesLeft < 0 || !this.parts.gate.mayList(peer, prefix)) this.#dismiss(live, peer)
+      if (lease.bytesLeft < 0 || !this.parts.rights.mayList(peer, prefix)) this.#dismiss(live, peer)
       else this.io.send(peer, page)
     }
   }

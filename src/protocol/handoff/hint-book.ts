@@ -11,7 +11,8 @@ import { mapped } from '../../core/containers/short-list.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
-import { decodeNumber, encodeNumber, hintKey, parseHintKey } from '../machine/storage-layout.ts'
+import { decodeNumber, encodeNumber } from '../machine/storage-layout.ts'
+import { hintKey, parseHintKey } from './hint-keys.ts'
 
 /** Estimated size of a hint's own row. */
 const hintRowBytes = 64

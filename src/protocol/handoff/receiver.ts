@@ -11,6 +11,7 @@ import { recordHash } from '../../core/versions/record-hash.ts'
 import { isMintedBy } from '../../core/versions/client-dots.ts'
 import type { ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
+import type { Rights } from '../access/rights.ts'
 import type { Io } from '../machine/io.ts'
 import { spawn, wait, type Task } from '../machine/task.ts'
 import type { ComparisonServer } from '../partition/comparison-server.ts'
@@ -23,6 +24,7 @@ export interface ReceiverParts {
   readonly io: Io
   readonly routing: Routing
   readonly gate: Gate
+  readonly rights: Rights
   readonly listSizes: ListPlaces
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
@@ -83,14 +85,14 @@ function admit(
   offer: Offer,
   done: (result: Result) => void
 ): void {
-  const { routing, gate, listSizes } = parts
+  const { routing, rights, listSizes } = parts
   const { key, record, partition } = offer
-  if (!gate.mayHandOff(from, offer)) return done('refused')
+  if (!rights.mayHandOff(from, offer)) return done('refused')
   // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely
   // on each other and both drop it.
   if (!routing.ring().isOwner(routing.self, partition)) return done('refused')
   const itemsMax = record.siblings.some(({ value }) => value !== undefined)
-    ? gate.itemsMax(from, key)
+    ? rights.itemsMax(from, key)
     : undefined
   if (itemsMax === undefined) return store(parts, from, offer, done)
   spawn(listSizes.reserve(key, itemsMax), place => {

@@ -12,13 +12,12 @@
  * A change of any row is a new format: see `core/stored-format.ts`.
  */
 import { concatBytes, fromHex } from '../../core/bytes/bytes.ts'
-import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
+import { encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, type PeerId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
-import { readRecord, recordBytesGuess, writeRecord } from '../../core/versions/record-codec.ts'
-import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
+import { readRecord } from '../../core/versions/record-codec.ts'
 import type { BatchOperation } from './effect.ts'
 
 export const prefixes: {
@@ -171,36 +170,8 @@ function letter(text: string): Uint8Array {
 /** Enough for any counter. */
 export const counterHexDigits = 14
 
-export function encodeRow(row: LocalRow): Uint8Array {
-  const out = borrowWriter()
-  out.uint(1, row.epoch)
-  out.uint(2, row.minted)
-  const start = out.begin(3, recordBytesGuess(row.record))
-  writeRecord(out, row.record)
-  out.end(start)
-  return finishBorrowed(out)
-}
-
 export function encodeNumber(value: number): Uint8Array {
   const out = new Writer(16)
   out.uint(1, value)
   return out.take(0)
 }
-
-export function hintKey(target: PeerId, key: Uint8Array): Uint8Array {
-  return concatBytes(prefixes.hint, encodeUtf8(target), ZERO, key)
-}
-
-/** Target and key of a hint's storage key. Peer ids contain no zero byte. */
-export function parseHintKey(
-  storageKey: Uint8Array
-): { readonly target: PeerId; readonly key: Uint8Array } | undefined {
-  const end = storageKey.indexOf(0)
-  if (end < 0) return undefined
-  const target = decodeUtf8(storageKey.subarray(1, end))
-  return target === undefined
-    ? undefined
-    : { target: target as PeerId, key: storageKey.subarray(end + 1) }
-}
-
-const ZERO = Uint8Array.of(0)

@@ -10,10 +10,9 @@
 import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { arrivalsMax, checksMax, goneMembersMax, messageEntriesMax } from '../../core/limits.ts'
+import { arrivalsMax, checksMax, goneMembersMax } from '../../core/limits.ts'
 import {
   checkMember,
-  decodeMember,
   encodeMember,
   evictionOf,
   isFirstRun,
@@ -39,11 +38,10 @@ import type { MessageOf } from '../wire/messages.ts'
 import { freshReplicaId, takeMintingId } from './minting-id.ts'
 import { memberKey, metaKey } from '../machine/storage-layout.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
-import { answerSummary, compareVersions, isNews, summaryOf, viewDigest } from './view-exchange.ts'
+import { answerSummary, isNews, summaryOf, viewDigest } from './view-exchange.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Witness } from '../machine/witness.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
-import { GossipBudget } from './gossip-budget.ts'
 
 /**
  * Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in
@@ -91,8 +89,12 @@ export interface MembershipParts {
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly viewPolling: { takesTurn(neighbour: PeerId): boolean }
-  readonly recognition: { ignores(record: MemberRecord): boolean }
-  readonly member: { readonly departure: { heard(from: PeerId): void } } | undefined
+  readonly member:
+    | {
+        readonly departure: { heard(from: PeerId): void }
+        readonly absentees: { evictOverdue(): void; seen(peers: readonly PeerId[]): void }
+      }
+    | undefined
   readonly gate: {
     readonly isClient: boolean
     readonly clients: ReadonlyMap<PeerId, unknown>
@@ -117,13 +119,6 @@ export class Membership extends Machine<MembershipParts> {
   #options: MembershipOptions
   /** Heartbeats before this time do not gossip the own record. */
   #broadcastAtMs = Number.NEGATIVE_INFINITY
-  /** Members without a connection, and since when. */
-  #absentSinceMs = new Map<PeerId, number>()
-  /**
-   * Members that were nearly due for eviction at the last heartbeat. The connected peers were asked
-   * whether they see them.
-   */
-  #missed: readonly PeerId[] = []
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => this.#tellParting() })
   /** Members that have left and wait until all of this view is durable. */
   readonly #parting = new Set<PeerId>()
@@ -134,7 +129,6 @@ export class Membership extends Machine<MembershipParts> {
   /** Messages whose records wait to be checked. One is checked at a time. */
   #arrivals = 0
   readonly #checking = new Semaphore(1)
-  readonly #budget = new GossipBudget(this.parts)
 
   constructor(parts: MembershipParts, options: MembershipOptions) {
     super(parts)
@@ -185,7 +179,7 @@ export class Membership extends Machine<MembershipParts> {
       if (peer !== undefined && this.parts.viewPolling.takesTurn(peer)) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
-      if (!this.parts.gate.isClient) this.#evictAbsent()
+      if (!this.parts.gate.isClient) this.parts.member?.absentees.evictOverdue()
       if (this.nowMs >= this.#broadcastAtMs) this.#broadcast()
     })
   }
@@ -261,7 +255,7 @@ export class Membership extends Machine<MembershipParts> {
   ): void {
     if (record !== undefined) {
       const isForgotten = this.#mayBeForgotten(record)
-      this.#merge([record])
+      this.merge([record])
       if (isForgotten && !this.parts.gate.isClient) this.evict(peer)
     }
     if (members.length > 0 && this.#arrivals < arrivalsMax)
@@ -295,36 +289,6 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#view.get(peer)?.status !== 'left') this.io.send(peer, viewDigest(this.shared))
   }
 
-  /** The network forwards only gossip that is accepted. */
-  gossip(from: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
-    if (!this.#budget.take(from)) return 'ignore'
-    try {
-      const record = (this.#options.recordOf ?? decodeMember)(bytes)
-      // A full view here is not the sender's fault.
-      if (
-        isPassing(record) ||
-        !hasRoomFor(this.#view, record) ||
-        this.parts.recognition.ignores(record)
-      )
-        return 'ignore'
-      const known = this.#view.get(record.peerId)
-      // Known and outdated records need no signature check.
-      if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
-        return 'accept'
-      if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
-      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
-      checkMember(record, this.#options.configuration, this.#options.verifier, known)
-      this.#merge([record])
-      return 'accept'
-    } catch (error) {
-      if (!isStoreError(error)) throw error
-      // An honest peer checks a record before it forwards it.
-      if (error.code === 'ERR_MEMBER_RECORD_INVALID')
-        this.parts.witness.accuse('forged-member', from, error.message)
-      return error.code === 'ERR_NOT_ADMITTED' ? 'ignore' : 'reject'
-    }
-  }
-
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (message.type === 'view-records') {
       this.#sendRecords(from, message.wanted)
@@ -337,65 +301,17 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
-   * member is evicted only if no connected peer sees it either, because this peer's own link may be
-   * at fault. For the same reason, a peer without connections evicts no member. Clients cannot be
-   * asked whom they see. So theirs count only at the only server, which may never meet another
-   * member.
-   */
-  #evictAbsent(): void {
-    const connected = new Set(this.parts.detector.connectedPeers())
-    const isCutOff =
-      connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
-    const evicted: MemberRecord[] = []
-    const before = this.#absentSinceMs
-    this.#absentSinceMs = new Map()
-    const missed: PeerId[] = []
-    for (const peer of this.parts.neighbourhood.neighbours) {
-      const record = this.#view.get(peer)
-      if (record === undefined || connected.has(peer)) continue
-      const isMeantToStay =
-        record.durable &&
-        (record.status !== 'leaving' || !this.parts.gate.isOperator(this.record?.ticket))
-      if (isMeantToStay || isGone(record.status)) continue
-      const sinceMs = before.get(peer) ?? this.nowMs
-      this.#absentSinceMs.set(peer, sinceMs)
-      const leftMs = sinceMs + this.#options.evictAfterMs - this.nowMs
-      if (isCutOff || leftMs > 2 * membershipMs.heartbeat) continue
-      if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(this.#evictionOf(record))
-      else if (missed.length < messageEntriesMax) missed.push(peer)
-    }
-    this.#missed = missed
-    if (missed.length > 0) for (const peer of connected) this.parts.detector.ping(peer, missed)
-    this.#merge(evicted)
-    for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
-  }
-
-  #isOnlyServer(): boolean {
-    const servers = this.#view.all().filter(({ durable, status }) => durable && !isGone(status))
-    return this.#own.durable && servers.length === 1
-  }
-
-  /** Another member is connected to these peers, so their absence is counted again from now. */
-  seen(peers: readonly PeerId[]): void {
-    if (peers.length === 0) return
-    this.#missed = this.#missed.filter(peer => !peers.includes(peer))
-    for (const peer of peers)
-      if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
-  }
-
-  /**
    * Declares a member gone for good. `told` is called once the write has ended, durable or not, and
    * the eviction has been sent.
    */
   evict(peer: PeerId, told?: () => void): void {
     const record = this.#view.get(peer)
     if (record === undefined || isGone(record.status)) return told?.()
-    const eviction = this.#evictionOf(record)
-    this.#merge([eviction], () => this.#tell(eviction, told))
+    const eviction = this.evictionOf(record)
+    this.merge([eviction], () => this.#tell(eviction, told))
   }
 
-  #evictionOf(record: MemberRecord): MemberRecord {
+  evictionOf(record: MemberRecord): MemberRecord {
     return signMember(
       evictionOf(record, nextEnding(this.#view.lastEnding)),
       this.#options.configuration.cluster,
@@ -502,7 +418,7 @@ export class Membership extends Machine<MembershipParts> {
       }
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
-    this.#merge(news.filter(record => this.parts.gate.accepts(record)))
+    this.merge(news.filter(record => this.parts.gate.accepts(record)))
     // Where another version wins, such as one of two evictions, the sender is told. It may never
     // begin a comparison itself.
     const outdone = news.flatMap(record =>
@@ -545,7 +461,7 @@ export class Membership extends Machine<MembershipParts> {
    * Merges checked records. A full view takes no new member. `told` is called once their write has
    * ended, durable or not.
    */
-  #merge(records: readonly MemberRecord[], told?: () => void): void {
+  merge(records: readonly MemberRecord[], told?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
     for (const record of records.filter(each => !isPassing(each))) {

@@ -19,16 +19,11 @@ import type { Task } from '../machine/task.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
-import { sharedPartitions, type Routing } from './routing.ts'
+import type { Routing } from './routing.ts'
+import { sharedPartitions } from './co-owners.ts'
 import type { TrieNode } from '../wire/messages.ts'
-import {
-  digestBytes,
-  placeBits,
-  unpackDigests,
-  unpackEntries,
-  type Prefix,
-  type SummedPrefix
-} from '../wire/trie-lists.ts'
+import { digestBytes, placeBits, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
+import { unpackDigests, unpackEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import type { Witness } from '../machine/witness.ts'
 

@@ -80,27 +80,6 @@ export function otherMembers(routing: Routing): readonly PeerId[] {
   return routing.ring().members.flatMap(({ peerId }) => (peerId === routing.self ? [] : [peerId]))
 }
 
-/** Partitions that this peer and another own in the next ring, ascending. */
-export function sharedPartitions(routing: Routing, peer: PeerId): readonly number[] {
-  const ring = routing.ring()
-  return ring.partitionsOf(routing.self).filter(partition => ring.isOwner(peer, partition))
-}
-
-/**
- * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs,
- * which may never return, as long as a durable owner is reachable. That owner gets everything and
- * passes it on.
- */
-export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
-  const owners = routing.ring().owners(partition)
-  if (
-    !routing.isLeaving() ||
-    !owners.some(owner => routing.isDurable(owner) && routing.isReachable(owner))
-  )
-    return owners
-  return owners.filter(owner => routing.isDurable(owner) || routing.isReachable(owner))
-}
-
 /**
  * The first `count` reachable peers of a partition's preference list that are not in `except`; only
  * owners when `strict`.

@@ -4,7 +4,8 @@
  * trie.
  */
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { addWords, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { addWords } from '../../core/merkle/sum-words.ts'
 import { placeBits, type ListedEntry, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 
 export class SharedTrie {

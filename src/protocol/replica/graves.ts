@@ -21,17 +21,15 @@ import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { positionOf, type Routing } from '../partition/routing.ts'
 import type { Grave } from '../wire/messages.ts'
+import { graveRow, gravesIn, placeOf } from './grave-rows.ts'
 import {
   graveRange,
-  graveRow,
-  gravesIn,
   graveTimesKey,
   graveTimesRow,
   partitionOfGrave,
-  placeOf,
   rowOfGrave,
   sumWith
-} from './grave-rows.ts'
+} from './grave-keys.ts'
 import type { Replica } from './replica.ts'
 
 /** Keys whose graves stay in memory after they were read. */

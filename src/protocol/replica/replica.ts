@@ -24,11 +24,11 @@ import type { BatchOperation, Drop, Effect, StorageFailure } from '../machine/ef
 import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
-import { decodeRow, encodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
+import { decodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
+import { encodeRow, withValueRows } from './value-row-writes.ts'
 import { positionOf } from '../partition/routing.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
 import type { RowChange, RowOperation, RowReading, RowWrite } from './row-operation.ts'
-import { withValueRows } from './value-rows.ts'
 
 /** Row and operations of a write under way, and what it changes in the index. */
 interface Writing {

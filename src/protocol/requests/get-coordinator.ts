@@ -30,7 +30,6 @@ import type { GetOutcome, QuorumOutcome } from '../machine/effect.ts'
 import { mayHaveRefused } from '../replica/refused-siblings.ts'
 import { fetchOf, type Message, type MessageOf } from '../wire/messages.ts'
 import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
-import { readRepairs } from './read-repair.ts'
 
 export interface GetCall extends ReadCall {
   readonly key: Uint8Array
@@ -69,25 +68,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     super.finish()
     // Owners take only its own writes from a client.
     if (this.parts.gate.isClient) return
-    const { routing, partBytesMax } = this.parts
-    const { key } = this.asked
-    // The current owners: a peer that has lost the key since it replied would refuse the repair.
-    const owners = routing.ring().owners(this.partition)
-    for (const { target, records } of readRepairs(
-      this.#merged,
-      this.#copies,
-      owners,
-      partBytesMax
-    )) {
-      const lane = records.length === 1 ? 'request' : 'bulk'
-      for (const record of records)
-        this.io.send(
-          target,
-          { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }] },
-          lane
-        )
-      this.io.report({ type: 'repair-sent', target, key })
-    }
+    this.parts.member?.readRepair.send(this.asked.key, this.partition, this.#merged, this.#copies)
   }
 
   protected request(id: number, peer: PeerId): Message {

@@ -19,6 +19,7 @@ import { firstReachable, waits } from '../partition/routing.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import type { Witness } from '../machine/witness.ts'
+import type { ReadRepair } from './read-repair.ts'
 import type { Equivocations } from '../replica/equivocations.ts'
 
 export interface ReadCall {
@@ -31,7 +32,9 @@ export interface ReadParts extends RequestParts {
   readonly membership: Pick<Membership, 'compare'>
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
-  readonly member: { readonly spares: { release(peer: PeerId): void } } | undefined
+  readonly member:
+    | { readonly spares: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
+    | undefined
   readonly heldSiblingsMax: number
   readonly witness: Witness
   readonly equivocations: Equivocations

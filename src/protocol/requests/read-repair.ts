@@ -8,11 +8,36 @@ import { emptyRecord, type StoredRecord } from '../../core/versions/record.ts'
 import { compareRecords } from '../../core/versions/order.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
+import { Machine } from '../machine/io.ts'
+import type { Routing } from '../partition/routing.ts'
+
+type Replies = ReadonlyMap<PeerId, StoredRecord | undefined>
+
+export class ReadRepair extends Machine<{
+  readonly routing: Routing
+  readonly partBytesMax: number
+}> {
+  send(key: Uint8Array, partition: number, merged: StoredRecord, replies: Replies): void {
+    const { routing, partBytesMax } = this.parts
+    // The current owners: a peer that has lost the key since it replied would refuse the repair.
+    const owners = routing.ring().owners(partition)
+    for (const { target, records } of readRepairs(merged, replies, owners, partBytesMax)) {
+      const lane = records.length === 1 ? 'request' : 'bulk'
+      for (const record of records)
+        this.io.send(
+          target,
+          { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }] },
+          lane
+        )
+      this.io.report({ type: 'repair-sent', target, key })
+    }
+  }
+}
 
 /** The records to send to each owner whose reply was stale. */
-export function readRepairs(
+function readRepairs(
   merged: StoredRecord,
-  replies: ReadonlyMap<PeerId, StoredRecord | undefined>,
+  replies: Replies,
   owners: readonly PeerId[],
   partBytesMax: number
 ): readonly { readonly target: PeerId; readonly records: readonly StoredRecord[] }[] {

@@ -13,6 +13,7 @@ import { excerpt, sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
+import type { Rights } from '../access/rights.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import { Machine } from '../machine/io.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
@@ -35,6 +36,7 @@ export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
   readonly checked: CheckedPuts
   readonly gaps: Gaps
   readonly gate: Gate
+  readonly rights: Rights
   readonly listSizes: ListPlaces
 }
 
@@ -137,11 +139,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     put: MessageOf<'forward-put'>,
     reply: (answer: PutAnswer) => void
   ): void {
-    const { routing, replica, gate, listSizes, checked } = this.parts
+    const { routing, replica, rights, listSizes, checked } = this.parts
     if (!routing.ring().isMember(routing.self))
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
-    const itemsMax = put.value === undefined ? undefined : gate.itemsMax(from, put.key)
+    const itemsMax = put.value === undefined ? undefined : rights.itemsMax(from, put.key)
     if (itemsMax === undefined) return checked.start(from, grants, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), place => {
       if (typeof place === 'string') return reply({ ...nothingWritten, status: place })

@@ -6,7 +6,7 @@
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchersMax } from '../../core/limits.ts'
-import type { Gate } from '../access/gate.ts'
+import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
@@ -29,7 +29,7 @@ interface Watcher {
   notices: number
 }
 
-export class WatchServer extends Machine<{ readonly routing: Routing; readonly gate: Gate }> {
+export class WatchServer extends Machine<{ readonly routing: Routing; readonly rights: Rights }> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
   readonly #held = new Counts<PeerId>()
   #count = 0
@@ -56,7 +56,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
     for (const name of watchNamesOf(key))
       for (const watcher of this.#watchers.get(name)?.values() ?? []) {
         watcher.version = this.io.nextId()
-        if (!this.parts.gate.mayRead(watcher.from, key)) watcher.untilMs = 0
+        if (!this.parts.rights.mayRead(watcher.from, key)) watcher.untilMs = 0
         else if (watcher.notices === 0) this.#notify(watcher)
       }
   }
@@ -83,7 +83,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly g
   #add(name: string, from: PeerId, partition: number): Watcher | undefined {
     if (
       this.#count >= watchersMax ||
-      (this.#held.get(from) ?? 0) >= this.parts.gate.leasesMax(from)
+      (this.#held.get(from) ?? 0) >= this.parts.rights.leasesMax(from)
     )
       return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()

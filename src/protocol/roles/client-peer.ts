@@ -37,6 +37,12 @@ export class ClientPeer extends CommonPeer {
     if (this.isLeaving()) this.leave()
   }
 
+  /** Clients do not connect to each other, so this is a peer without a valid ticket. */
+  protected fromClient(from: PeerId): undefined {
+    this.gate.disconnect(from)
+    this.io.count('refused.ERR_FORBIDDEN')
+  }
+
   /** Members send such messages only to members. */
   protected serve(): void {
     this.io.count('refused.ERR_FORBIDDEN')

@@ -16,7 +16,7 @@ import type { Ring } from '../../core/ring/ring.ts'
 import type { WriteCheck } from '../../core/write-check.ts'
 import { Absence, type AbsenceParts } from '../absence/absence.ts'
 import { Cutoffs, type CutoffsOptions } from '../access/cutoffs.ts'
-import { Gate, type GateParts } from '../access/gate.ts'
+import { Gate } from '../access/gate.ts'
 import { Revocations, type RevocationsOptions } from '../access/revocations.ts'
 import { DamagedRows, type DamagedRowsParts } from '../anti-entropy/damaged-rows.ts'
 import { Followers } from '../feed/followers.ts'
@@ -39,6 +39,7 @@ import { ServerClocks } from '../membership/server-clocks.ts'
 import { ViewPolling } from '../membership/view-polling.ts'
 import type { StoredSums } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
+import type { HostedParts } from '../presence/hosted-room.ts'
 import { Rooms } from '../presence/rooms.ts'
 import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
@@ -120,7 +121,7 @@ export type OwnerMessage = MessageOf<
 /** The machines that run in both roles. Each names what it uses of a member. */
 type CommonParts = AbsenceParts &
   DamagedRowsParts &
-  GateParts &
+  HostedParts &
   MembershipParts &
   PutRequestParts &
   ReadParts
@@ -219,7 +220,7 @@ export abstract class CommonPeer implements Routing {
       this.clocks.heard(from)
     }
     try {
-      const allowed = isMember ? message : this.gate.fromClient(from, message)
+      const allowed = isMember ? message : this.fromClient(from, message)
       if (allowed === undefined) return
       if (isReply(allowed)) this.rpc.replied(from, allowed)
       else this.dispatch(from, allowed)
@@ -234,7 +235,7 @@ export abstract class CommonPeer implements Routing {
       case 'ping':
         return this.absence.pinged(from, message)
       case 'pong':
-        this.membership.seen(message.seen)
+        this.member?.absentees.seen(message.seen)
         return this.absence.ponged(from, message)
       case 'view-summary':
       case 'view-records':
@@ -258,6 +259,9 @@ export abstract class CommonPeer implements Routing {
         return this.serve(from, message)
     }
   }
+
+  /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
+  protected abstract fromClient(from: PeerId, message: Message): Message | undefined
 
   /** Takes a message about the copies that this peer holds. */
   protected abstract serve(from: PeerId, message: OwnerMessage): void

@@ -7,6 +7,7 @@ import { Departure } from '../absence/departure.ts'
 import { GraveExchange } from '../absence/grave-exchange.ts'
 import { Rejoin } from '../absence/rejoin.ts'
 import { Quotas } from '../access/quotas.ts'
+import { Rights } from '../access/rights.ts'
 import { AntiEntropy } from '../anti-entropy/anti-entropy.ts'
 import { DamagedCopies } from '../anti-entropy/damaged-copies.ts'
 import { scrub } from '../anti-entropy/scrub.ts'
@@ -22,10 +23,13 @@ import { MoveTally } from '../handoff/move-tally.ts'
 import { receiveHandoff } from '../handoff/receiver.ts'
 import { Sender } from '../handoff/sender.ts'
 import { Transfer } from '../handoff/transfer.ts'
+import { UnsentCopies } from '../handoff/unsent-copies.ts'
 import type { Inspector } from '../inspection/inspector.ts'
 import { AdmissionControl } from '../machine/admission-control.ts'
 import { spawn } from '../machine/task.ts'
+import { Absentees } from '../membership/absentees.ts'
 import { ClientNews } from '../membership/client-news.ts'
+import { Gossip } from '../membership/gossip.ts'
 import { Settling } from '../membership/settling.ts'
 import { ComparisonServer } from '../partition/comparison-server.ts'
 import { Comparisons } from '../partition/comparison.ts'
@@ -41,6 +45,7 @@ import { ValueReader } from '../replica/value-reader.ts'
 import { CheckedPuts } from '../requests/checked-puts.ts'
 import { PutCoordinator } from '../requests/put-coordinator.ts'
 import { RangeServer } from '../requests/range-server.ts'
+import { ReadRepair } from '../requests/read-repair.ts'
 import { ReplicaServer } from '../requests/replica-server.ts'
 import { SpareCopies } from '../requests/spare-copies.ts'
 import { WatchServer } from '../requests/watch-server.ts'
@@ -56,8 +61,13 @@ import {
 export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
   readonly quotas: Quotas = new Quotas(this)
+  readonly rights: Rights = new Rights(this)
+  readonly readRepair: ReadRepair = new ReadRepair(this)
+  readonly unsent: UnsentCopies = new UnsentCopies(this)
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
+  readonly gossip: Gossip
+  readonly absentees: Absentees
   readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
@@ -96,6 +106,8 @@ export class MemberPeer extends CommonPeer {
   constructor(options: RingPeerOptions) {
     super(options)
     const { own } = options
+    this.gossip = new Gossip(this, options)
+    this.absentees = new Absentees(this, options.evictAfterMs)
     this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
@@ -154,6 +166,10 @@ export class MemberPeer extends CommonPeer {
 
   leave(heirs: readonly PeerId[]): void {
     this.departure.begin(heirs)
+  }
+
+  protected fromClient(from: PeerId, message: Message): Message | undefined {
+    return this.rights.fromClient(from, message)
   }
 
   protected override dispatch(from: PeerId, message: Exclude<Message, Reply>): void {

@@ -5,7 +5,7 @@
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
-import { encodeRecord } from '../../core/versions/record-codec.ts'
+import { encodeRecord } from '../../core/versions/record-writing.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { describeRecord } from '../run/trace.ts'
 

@@ -3,12 +3,10 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { KeyPlacement, MisconductReport, PeerStatus, RingInfo } from '../api/status.ts'
+import type { MisconductReport, PeerStatus } from '../api/status.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { Connectivity } from '../engine/connectivity.ts'
 import { toHex } from '../../core/bytes/bytes.ts'
-import { partitionOf, position } from '../../core/ring/position.ts'
-import type { Ring } from '../../core/ring/ring.ts'
 import type { Misconduct } from '../../protocol/machine/misconduct.ts'
 import { textOf } from '../../support/text.ts'
 
@@ -49,37 +47,6 @@ export function memberOf(
 ): MemberInfo | undefined {
   const record = peer.view.get(peerId)
   return record === undefined ? undefined : memberInfo(peer, record, connections)
-}
-
-const rings = new WeakMap<Ring, RingInfo>()
-
-/** The ring with the owners of every partition; made once per ring. */
-export function ringInfo(ring: Ring): RingInfo {
-  const known = rings.get(ring)
-  if (known !== undefined) return known
-  const owners = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
-  const info = {
-    digest: ring.digest,
-    partitions: ring.partitions,
-    replicas: ring.replicas,
-    owners,
-    warnings: ring.warnings
-  }
-  rings.set(ring, info)
-  return info
-}
-
-/** Where a key lives in the ring. */
-export function placement(ring: Ring, key: Uint8Array): KeyPlacement {
-  const at = position(key)
-  const partition = partitionOf(at, ring.partitions)
-  return {
-    key,
-    position: toHex(at),
-    partition,
-    owners: ring.owners(partition),
-    preferenceList: ring.preferenceList(partition)
-  }
 }
 
 /** A report about a member that lies, as operators get it. */

@@ -18,7 +18,7 @@ import {
 import { dropEditRows } from './earlier-releases/edit-rows.ts'
 import { intactRows } from './intact-rows.ts'
 import type { MigrationOptions } from './earlier-releases/migration/migration.ts'
-import { MigrationCode } from '../../core/earlier-releases/migration-code.ts'
+import { rowMigration } from './earlier-releases/row-migration.ts'
 
 /** The rows by which {@link formatOf} decides, in the order in which it takes them. */
 export const formatKeys: readonly Uint8Array[] = [
@@ -91,8 +91,3 @@ async function beginsWithFirstFormat(storage: Storage): Promise<boolean> {
 }
 
 const RECORD_IN_FIELD_2 = 0x12
-
-import type * as Migration from './earlier-releases/migration/migration.ts'
-
-/** Loads the code that migrates rows. Each platform provides its own way to do that. */
-export const rowMigration: MigrationCode<typeof Migration> = new MigrationCode()

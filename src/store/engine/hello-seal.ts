@@ -8,37 +8,21 @@
  * hello without this wrapping, and is recognised by its first bytes.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { StoreError } from '../../core/errors.ts'
 import { hmacSha256 } from '../../core/bytes/hmac.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clusterKeysMax } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
 import type { Random } from '../../ports/random.ts'
+import { keysOfHello, noSeal, refused, type HelloSeal } from './plain-hello.ts'
 
 const nonceBytes = 24
 const purpose = encodeUtf8('dynamesh hellos')
-/**
- * How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed
- * hello cannot, for it never has 8 keys.
- */
-const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
-
-export interface HelloSeal {
-  /** Encrypts the hello of `self`. */
-  close(self: PeerId, hello: Uint8Array): Uint8Array
-  /**
-   * Decrypts the hello of `peer`.
-   *
-   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster;
-   * `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
-   */
-  open(peer: PeerId, sealed: Uint8Array): Uint8Array
-}
 
 /** The seal of a cluster with these keys, the newest first; none for an open one. */
 export function helloSeal(issuers: readonly Identity[], random: Random): HelloSeal {
+  if (issuers.length === 0) return noSeal
   const keys = issuers.map(issuer => hmacSha256(issuer.sign(purpose), purpose))
   return {
     close: (self, hello) => {
@@ -46,18 +30,14 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
         const nonce = random.bytes(nonceBytes)
         return concatBytes(nonce, xchacha20poly1305(key, nonce, encodeUtf8(self)).encrypt(hello))
       })
-      return concatBytes(Uint8Array.of(keys.length), ...(keys.length === 0 ? [hello] : parts))
+      return concatBytes(Uint8Array.of(keys.length), ...parts)
     },
     open: (peer, sealed) => {
-      if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart))
-        throw firstRelease()
-      const [count = 0] = sealed
-      if (count === 0 && keys.length === 0) return sealed.subarray(1)
+      const count = keysOfHello(sealed)
       if (count === 0)
         throw refused(
           'the peer shows no ticket: this cluster has a secret, and that peer was given none'
         )
-      if (keys.length === 0) throw refused('the peer was given a secret, and this cluster has none')
       const length = count > clusterKeysMax ? Number.NaN : (sealed.length - 1) / count
       for (let number = 0; number < count && Number.isInteger(length); number++) {
         const part = sealed.subarray(1 + number * length, 1 + (number + 1) * length)
@@ -82,22 +62,4 @@ function opened(key: Uint8Array, peer: PeerId, part: Uint8Array): Uint8Array | u
   } catch {
     return undefined
   }
-}
-
-function refused(why: string): StoreError {
-  return new StoreError('ERR_NOT_ADMITTED', `Not admitted: ${why}.`)
-}
-
-/**
- * Both peers log these words, so they do not say which of the two is "this" one. They tell a
- * stranger nothing about the cluster.
- */
-function firstRelease(): StoreError {
-  return new StoreError(
-    'ERR_WIRE_UNSUPPORTED',
-    'One of the two peers runs release ab2b810 of dynamesh, ' +
-      'which cannot talk to later releases. ' +
-      'Stop that peer, upgrade it, and start it again on the same storage: its data is kept. ' +
-      'See docs/upgrading.md.'
-  )
 }

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/membership/hello.ts'
 import { restoresSince } from '../../protocol/wire/versions.ts'
 import type { PeerHandlers } from './forwarding/parts.ts'
-import type { HelloSeal } from './hello-seal.ts'
+import type { HelloSeal } from './plain-hello.ts'
 import type { Run } from './run.ts'
 
 /** The handlers of one run of a peer. */
@@ -165,7 +165,7 @@ export function handlers(
     unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
     gossip: (peer, bytes) =>
       driver.step(() =>
-        ringPeer.gate.isMember(peer) ? ringPeer.membership.gossip(peer, bytes) : 'ignore'
+        ringPeer.gate.isMember(peer) ? ringPeer.member?.gossip.receive(peer, bytes) : 'ignore'
       ) ?? 'ignore',
     addresses: addresses => protocol.announce(addresses)
   }

@@ -7,11 +7,6 @@ import { isPassing, type MemberRecord } from '../../core/members/member-record.t
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { membersMax } from '../../core/limits.ts'
 import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
-import { watchNamesOf } from '../../protocol/requests/watched.ts'
-import type { Expiry } from './expiry.ts'
-import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
-import type { Metrics } from '../../ports/metrics.ts'
 import type { Misconduct } from '../../protocol/machine/misconduct.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { MisconductReport, RingInfo } from '../api/status.ts'
@@ -19,6 +14,29 @@ import type { Run } from './run.ts'
 
 /** The callbacks of each watched key or list, by its `watchName`. */
 export type Watchers = Map<string, Set<() => void>>
+
+export function tellWatchers(watchers: Watchers, name: string): void {
+  for (const changed of watchers.get(name) ?? []) changed()
+}
+
+/** The news that `replica-reporter.ts` takes. */
+export type ReplicaEvent = Extract<
+  ProtocolEvent,
+  {
+    type:
+      | 'key-changed'
+      | 'key-dropped'
+      | 'hint-stored'
+      | 'hint-delivered'
+      | 'hints-refused'
+      | 'repair-sent'
+      | 'key-kept'
+      | 'key-discarded'
+      | 'tombstone-reaped'
+      | 'difference-found'
+      | 'progress'
+  }
+>
 
 /** Makes the details of events, as `members()`, `ring()` and `status()` show the same things. */
 export interface Describer {
@@ -29,24 +47,18 @@ export interface Describer {
 
 interface Audience {
   readonly watchers: Watchers
-  /** A client has neither of these two. */
-  readonly reclaimer: SpaceReclaimer | undefined
-  readonly expiry: Expiry | undefined
-  /** Whoever keeps copies beside the replica. */
-  readonly copies: { replicaStored(change: Extract<ProtocolEvent, { type: 'key-changed' }>): void }
+  /** A client has no replica. */
+  readonly ofReplica: ((event: ReplicaEvent) => void) | undefined
   readonly describe: Describer
 }
 
-const hintsRefused =
-  'An owner refuses copies that this peer holds for it. They are kept and offered again. ' +
-  'Its disk may be full, or it may have reached keysMax.'
 const unheard =
   'No member confirmed that this peer left: ' +
   'members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
   { ringPeer, events, metrics, options, connectivity, tickets }: Omit<Run, 'seal'>,
-  { watchers, reclaimer, expiry, copies, describe }: Audience
+  { watchers, ofReplica, describe }: Audience
 ): (event: ProtocolEvent) => void {
   // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
   const statuses = new RecentMap<PeerId, string>(membersMax)
@@ -81,24 +93,10 @@ export function reporter(
     options.logger.warn(message)
     events.emit('error', { code: 'ERR_STORE_ROLLED_BACK', message, outcome: 'none' })
   }
-  const tellWatchers = (name: string): void => {
-    for (const changed of watchers.get(name) ?? []) changed()
-  }
-  const keyChanged = (key: Uint8Array): void => {
-    if (watchers.size > 0) watchNamesOf(key).forEach(tellWatchers)
-    if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
-  }
   return event => {
     switch (event.type) {
-      case 'key-changed':
-        copies.replicaStored(event)
-        expiry?.stored(event.record)
-        return keyChanged(event.key)
-      case 'key-dropped':
-        reclaimer?.dropped()
-        return keyChanged(event.key)
       case 'watched-changed':
-        return tellWatchers(event.name)
+        return tellWatchers(watchers, event.name)
       case 'members-changed':
         connectivity.changed()
         return event.peers.forEach(memberChanged)
@@ -129,35 +127,6 @@ export function reporter(
         return emitMember(event.reachable ? 'member:reachable' : 'member:suspect', event.peer)
       case 'reply-overdue':
         return metrics.count('reply.overdue')
-      case 'hint-stored':
-        metrics.count('hint.stored')
-        return events.emit('hint:stored', { target: event.target, key: event.key.slice() })
-      case 'hint-delivered':
-        metrics.count('hint.delivered')
-        return events.emit('hint:delivered', { target: event.target, key: event.key.slice() })
-      case 'hints-refused':
-        options.logger.warn(hintsRefused, { owner: event.target, copies: event.count })
-        return events.emit('error', {
-          code: 'ERR_WRITE_QUORUM',
-          message: hintsRefused,
-          outcome: 'indeterminate'
-        })
-      case 'repair-sent':
-        metrics.count('repair.sent')
-        return events.emit('repair:sent', { target: event.target, key: event.key.slice() })
-      case 'key-kept':
-        return metrics.count('absence.kept-keys')
-      case 'key-discarded':
-        return metrics.count('absence.discarded-keys')
-      case 'tombstone-reaped':
-        return metrics.count('tombstone.reaped')
-      case 'difference-found':
-        metrics.count('comparison.repaired', event.copies)
-        return events.emit('difference:found', {
-          peer: event.peer,
-          partition: event.partition,
-          copies: event.copies
-        })
       case 'storage-failed':
         options.logger.warn('the storage failed', { code: event.code })
         return event.code === 'ERR_QUOTA'
@@ -178,9 +147,6 @@ export function reporter(
         return events.emit('peer:misconduct', describe.misconduct(event.report))
       case 'rolled-back':
         return rolledBack()
-      case 'progress':
-        countMoves(metrics, event.moves)
-        return events.emit('moves:progress', event.moves)
       case 'indexed':
         return
       case 'left':
@@ -190,15 +156,8 @@ export function reporter(
         return memberChanged(ringPeer.self)
       case 'counted':
         return metrics.count(event.name)
+      default:
+        return ofReplica?.(event)
     }
   }
-}
-
-function countMoves(metrics: Metrics, { give, take }: MoveProgress): void {
-  for (const [direction, count] of [
-    ['give', give],
-    ['take', take]
-  ] as const)
-    for (const [name, value] of Object.entries(count))
-      metrics.gauge(`moves.${direction}.${name}`, Number(value))
 }

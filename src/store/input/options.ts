@@ -19,7 +19,6 @@ import {
   weightMax
 } from '../../core/limits.ts'
 import { bareToken, withoutExactMark } from '../../core/text/pasted-text.ts'
-import { nameDoubt } from '../../core/text/stray-text.ts'
 import type { WriteCheck } from '../../core/write-check.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Storage } from '../../ports/storage.ts'
@@ -31,9 +30,8 @@ import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from '../../support/key-input.ts'
 import { pastedAddresses } from './pasted-addresses.ts'
-import { meantSecret, secretWarning, secretRefusal } from './secret.ts'
+import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
-import { shownAddress } from '../../core/text/shown-address.ts'
 import type { SupersededWrite } from '../../core/versions/record.ts'
 
 /** {@link PeerOptions} with every default filled in. */
@@ -539,103 +537,4 @@ function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {
       // A failing logger cannot be reported anywhere.
     }
   }
-}
-
-/** Addresses to join by that can be used, and what is wrong with the others. */
-export interface SortedAddresses {
-  readonly usable: readonly string[]
-  readonly problems: readonly string[]
-}
-
-/** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
-export function sortAddresses(
-  platform: Pick<Platform, 'checkAddress'>,
-  addresses: readonly string[]
-): SortedAddresses {
-  const usable: string[] = []
-  const problems: string[] = []
-  for (const address of addresses) {
-    const reason = platform.checkAddress(address)
-    if (reason === undefined) usable.push(address)
-    else problems.push(`${JSON.stringify(shownAddress(address))}: ${reason}`)
-  }
-  return { usable, problems }
-}
-
-/** Returns the check of the addresses among the options of a peer. */
-export function addressCheck(
-  platform: Pick<Platform, 'isLocal' | 'checkAddress'>
-): (reader: OptionReader, checked: CheckedPeerOptions) => void {
-  return (reader, checked) => {
-    if (checked.isLocalOnly) {
-      const outside = [...checked.listen, ...checked.announce, ...checked.join].find(
-        address => !platform.isLocal(address)
-      )
-      if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
-    }
-    const { usable, problems } = sortAddresses(platform, checked.join)
-    if (checked.join.length > 0 && usable.length === 0)
-      reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(problems))
-    const announced = sortAddresses(platform, checked.announce)
-    if (announced.usable.some(address => /^https?:/i.test(address)))
-      reader.problem(
-        'ERR_OPTIONS',
-        'announce takes multiaddrs like /dns4/edge.example/tcp/443/wss, not URLs'
-      )
-    if (announced.problems.length > 0)
-      reader.problem(
-        'ERR_OPTIONS',
-        `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`
-      )
-  }
-}
-
-/**
- * Checks the addresses given to `join`. That takes libp2p, so only a running peer can do it.
- *
- * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret,
- * `ERR_BOOTSTRAP_ADDR` when no address can be used
- */
-export function checkJoin(
-  platform: Platform,
-  addresses: readonly string[],
-  { isLocalOnly }: CheckedPeerOptions
-): SortedAddresses {
-  const reader = new OptionReader('join', undefined, [])
-  const sorted = sortAddresses(platform, addresses)
-  const outside = isLocalOnly
-    ? sorted.usable.find(address => !platform.isLocal(address))
-    : undefined
-  if (outside !== undefined) reader.problem('ERR_SECRET_REQUIRED', beyond(outside))
-  if (sorted.usable.length === 0 && sorted.problems.length > 0)
-    reader.problem('ERR_BOOTSTRAP_ADDR', noneUsable(sorted.problems))
-  reader.finish()
-  return sorted
-}
-
-function beyond(address: string): string {
-  return (
-    `${JSON.stringify(shownAddress(address))} reaches beyond this machine, ` +
-    'and this cluster has no secret: give all its peers the same one (option secret; ' +
-    '"npx dynamesh secret" makes one), or say open: true to let in everybody'
-  )
-}
-
-function noneUsable(problems: readonly string[]): string {
-  return `join has no usable address: ${problems.join('; ')}`
-}
-
-/**
- * Warnings about secrets and zones that may not be what their user meant, such as a secret in
- * quotes. A program's options are still taken as they are written, because a cluster may already
- * run with them. Only files and flags are refused for this.
- */
-export function optionWarnings({
-  written: { secrets, zone }
-}: CheckedPeerOptions): readonly string[] {
-  const zoneWarning = zone === undefined ? undefined : nameDoubt(zone)
-  return [
-    ...secrets.flatMap(secret => secretWarning(secret) ?? []),
-    ...(zoneWarning === undefined ? [] : [`zone ${zoneWarning}`])
-  ]
 }

@@ -2,14 +2,13 @@
  * Generates cluster secrets, checks the strength of those that users supply, and warns of those
  * that look pasted with something around them.
  */
-import { exactMark, withoutExactMark } from '../../core/text/pasted-text.ts'
+import { withoutExactMark } from '../../core/text/pasted-text.ts'
 import type { Random } from '../../ports/random.ts'
-import { eitherMeaning, strayParts } from '../../core/text/stray-text.ts'
 
 /** Letters and digits that are hard to confuse; 5 bits each. */
-const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
-const groups = 5
-const groupLetters = 5
+export const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
+export const groups = 5
+export const groupLetters = 5
 /** Enough entropy to resist brute force, even with cheap guesses. */
 const bitsMin = 90
 /** A word is guessed as a whole, whatever its length. */
@@ -102,43 +101,4 @@ function bitsOf(secret: string): number {
     if (!isRun && !isRepeated) surprises += 1
   }
   return surprises * Math.log2(Math.max(choice, 2))
-}
-
-const GROUP = `[${LETTERS}]{${groupLetters}}`
-const CREATED = new RegExp(`^${GROUP}(-${GROUP}){${groups - 1}}$`)
-/**
- * Output of `newSecret` between punctuation or after `name=`, perhaps with the dashes of a word
- * processor.
- */
-const DECORATED = new RegExp(
-  String.raw`^(\w+=)?[^\p{L}\p{N}]*${GROUP}(\p{Pd}${GROUP}){${groups - 1}}[^\p{L}\p{N}]*$`,
-  'u'
-)
-
-/** True for a text of exactly the form that `newSecret` gives. */
-export function isCreatedSecret(text: string): boolean {
-  return CREATED.test(text)
-}
-
-/**
- * Why a secret may not be what its user meant, and how to state either meaning; else `undefined`.
- * The answer does not quote it.
- */
-export function secretWarning(given: string): string | undefined {
-  const stray = strayInSecret(given.trim())
-  return stray === undefined ? undefined : `the secret has ${stray}. ${eitherMeaning}`
-}
-
-function strayInSecret(text: string): string | undefined {
-  // No cluster runs with a secret that is too long or has several lines, so these have only one
-  // meaning.
-  if (text.startsWith(exactMark) || text.length > secretLengthMax || /[\r\n]/.test(text))
-    return undefined
-  const words = text.split(/\s+/)
-  const isDecorated =
-    !isCreatedSecret(text) && [words.join(''), ...words].some(word => DECORATED.test(word))
-  return (
-    strayParts(text) ??
-    (isDecorated ? 'spaces, punctuation or words added to what "dynamesh secret" makes' : undefined)
-  )
 }

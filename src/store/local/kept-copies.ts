@@ -33,22 +33,20 @@ import { TimeSlice } from '../runtime/time-slice.ts'
 import { FirstScan } from './first-scan.ts'
 import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
 import {
-  cursorKey,
-  cursorMarkKey,
   decodeKept,
-  encodeKept,
   wasDeletedBy,
   markedList,
   markedListName,
   markedSpans,
-  spanMarkKey,
   spanMarksName,
   spanMarksOf,
   type KeptRow
 } from './kept-rows.ts'
+import { cursorKey, cursorMarkKey, encodeKept, spanMarkKey } from './kept-row-writing.ts'
 import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
 import { readOfflineLists } from './offline-row.ts'
-import { boundsOf, endedBefore, isIn, withComplete, type Span } from './spans.ts'
+import { boundsOf, isIn, type Span } from './spans.ts'
+import { endedBefore, withComplete } from './span-sets.ts'
 
 /**
  * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.

@@ -10,7 +10,8 @@
  */
 import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { listNameOf } from '../../core/ring/two-part-key.ts'
-import { cursorMarkKey, markedListName } from './kept-rows.ts'
+import { markedListName } from './kept-rows.ts'
+import { cursorMarkKey } from './kept-row-writing.ts'
 
 /** One kept copy. Its record is only on the disk. */
 export interface IndexedCopy {

@@ -3,19 +3,11 @@ import { concatBytes, equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
 import { tombstoneGraceMsMin } from '../../core/limits.ts'
-import {
-  itemKey,
-  listNameOf,
-  listPrefix,
-  partsOf,
-  prefixName
-} from '../../core/ring/two-part-key.ts'
+import { listNameOf, partsOf, prefixName } from '../../core/ring/two-part-key.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import type { WholeRecord } from '../../core/versions/record.ts'
-import { readWholeRecord, writeRecord } from '../../core/versions/record-codec.ts'
-import type { Bounds, Span } from './spans.ts'
-import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { readWholeRecord } from '../../core/versions/record-codec.ts'
+import type { Span } from './spans.ts'
 import { forwards } from '../runtime/sorted-rows.ts'
 
 /** A change of the kept copy of a key; a deletion if it has no value. */
@@ -98,40 +90,4 @@ export function decodeKept(
     if (!isStoreError(error)) throw error
     return undefined
   }
-}
-
-/** `undefined` if the record exceeds the storage limits. */
-export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
-  const out = borrowWriter()
-  try {
-    out.uint(1, Math.max(Math.floor(usedMs), 0))
-    out.message(2, body => writeRecord(body, record))
-    return finishBorrowed(out)
-  } catch (error) {
-    if (!isStoreError(error)) throw error
-    return undefined
-  }
-}
-
-/**
- * The key of a span mark: an empty copy which records that no item between these bounds is missing.
- */
-export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
-  return itemKey(
-    spanMarksOf(list),
-    concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
-  )
-}
-
-/**
- * The span mark that stands beside a cursor. Its span is empty. Release 0.1.0 knows no cursors, but
- * deletes this row when it evicts an item of the list.
- */
-export function cursorMarkKey(list: Uint8Array): Uint8Array {
-  return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })
-}
-
-/** The row with the cursor of a list's feed. */
-export function cursorKey(list: Uint8Array): Uint8Array {
-  return concatBytes(prefixes.cursor, list)
 }

@@ -4,15 +4,8 @@
  * `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { isRoomKey } from '../../core/room-key.ts'
-import {
-  isInCharge,
-  otherMembers,
-  ownersOf,
-  partitionOfKey
-} from '../../protocol/partition/routing.ts'
+import { isInCharge, otherMembers, ownersOf } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
 import type { Run } from '../engine/run.ts'
@@ -97,49 +90,5 @@ export function unsentKeys(
   counted: ReadonlySet<string> = new Set(),
   doomed: readonly PeerId[] = []
 ): number {
-  if (ringPeer.member === undefined) return 0
-  const { index, hints, coordinator } = ringPeer
-  const ring = ringPeer.ring()
-  const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
-    ownersWithCopies(ringPeer, partition).filter(peer => !doomed.includes(peer))
-  )
-  const isOnlyHere = (key: Uint8Array): boolean => {
-    const partition = partitionOfKey(ring, key)
-    const others = otherOwners[partition] ?? []
-    const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-    // A hint for a former owner has not been readdressed yet, and says nothing about the current
-    // ones.
-    return (
-      others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
-    )
-  }
-  const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
-  let count =
-    coordinator.open.size +
-    [...hinted].filter(
-      ([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)
-    ).length
-  for (const [partition, others] of otherOwners.entries())
-    if (others.length === 0 && !index.isSurelyEmpty(partition))
-      count += Math.max(index.sizeOf(partition), 1)
-  return count
-}
-
-/**
- * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
- * a durable owner no tab counts.
- */
-function ownersWithCopies(ringPeer: MemberPeer, partition: number): readonly PeerId[] {
-  const { self, transfer, absence } = ringPeer
-  const owners = ringPeer.ring().owners(partition)
-  const others = owners.filter(owner => owner !== self)
-  const durable = others.filter(owner => ringPeer.isDurable(owner))
-  const isGivenAway =
-    !owners.includes(self) &&
-    (!transfer.isRunning || transfer.pass.isPlanned || ringPeer.status === 'left')
-  const hasConfirmed = (owner: PeerId): boolean =>
-    isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
-  return (durable.length > 0 ? durable : others).filter(
-    owner => hasConfirmed(owner) || absence.vouchers.all.get(owner)?.has(partition) === true
-  )
+  return ringPeer.member?.unsent.count(counted, doomed) ?? 0
 }

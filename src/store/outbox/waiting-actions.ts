@@ -5,7 +5,7 @@
  * sent, nothing is left for her device to do. Nothing waits for an action, so no circle can form.
  */
 import { removesOnlyOthers } from '../../support/removal-keys.ts'
-import { awaited } from '../../support/action-keys.ts'
+import { awaited } from '../../support/awaited.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'

@@ -10,12 +10,20 @@ import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import { Expiry } from '../engine/expiry.ts'
 import { memberRole } from '../engine/forwarding/member-role.ts'
 import type { Platform } from '../runtime/platform.ts'
+import { replicaReporter } from '../engine/replica-reporter.ts'
+import { adoptEarlierWrites } from '../disk/earlier-releases/earlier-writes.ts'
+import { DroppedCopies } from '../local/dropped-copies.ts'
+import { helloSeal } from '../engine/hello-seal.ts'
 
 export const memberCode = {
   MemberPeer,
   Expiry,
   SpaceReclaimer,
   memberRole,
+  helloSeal,
+  DroppedCopies,
+  adoptEarlierWrites,
+  replicaReporter,
   importBackup,
   evict,
   expireTickets,

@@ -17,13 +17,8 @@ import type {
   CheckedScope,
   ContextToken
 } from '../input/call-input.ts'
-import {
-  checkJoin,
-  sortAddresses,
-  type CheckedRange,
-  type CheckedRequestOptions as Request,
-  type TabCall
-} from '../input/options.ts'
+import type { CheckedRange, CheckedRequestOptions as Request, TabCall } from '../input/options.ts'
+import { checkJoin, sortAddresses } from '../input/usable-addresses.ts'
 import { refusalNews, refusedEntry, unsentWrites, type RefusalNews } from '../outbox/refusals.ts'
 import { untilSent, type NotAwaited } from '../outbox/sent.ts'
 import type { SyncNews } from '../outbox/sync-scopes.ts'

@@ -16,22 +16,17 @@ import { Driver } from '../engine/driver.ts'
 import { clientRole } from '../engine/forwarding/client-role.ts'
 import { Connectivity } from '../engine/connectivity.ts'
 import { notAdmitted } from '../engine/refusals.ts'
-import { helloSeal } from '../engine/hello-seal.ts'
+import { noSeal } from '../engine/plain-hello.ts'
 import { handlers } from '../engine/network-handlers.ts'
-import { DroppedCopies } from '../local/dropped-copies.ts'
+import type { DroppedCopies } from '../local/dropped-copies.ts'
 import { keptBound } from '../local/kept-bound.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
-import { adoptEarlierWrites } from '../disk/earlier-releases/earlier-writes.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
-import {
-  addressCheck,
-  checkPeerOptions,
-  optionWarnings,
-  sortAddresses,
-  type CheckedPeerOptions
-} from '../input/options.ts'
+import { checkPeerOptions, type CheckedPeerOptions } from '../input/options.ts'
+import { addressCheck, sortAddresses } from '../input/usable-addresses.ts'
+import { optionWarnings } from '../input/option-warnings.ts'
 import { PeerEventEmitter } from '../engine/peer-events.ts'
 import { prefixes } from '../../protocol/machine/storage-layout.ts'
 import { ClientPeer } from '../../protocol/roles/client-peer.ts'
@@ -305,7 +300,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
-    keep: drop => dropped.keep(drop),
+    keep: drop => dropped?.keep(drop) ?? Promise.resolve(),
     threw,
     broke: error => {
       outbox.invariants.halt(error)
@@ -337,14 +332,12 @@ async function startOn(
   const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
-  const dropped: DroppedCopies = new DroppedCopies(view)
+  const dropped: DroppedCopies | undefined = memberCode && new memberCode.DroppedCopies(view)
   const reads = new Reads(parts, view)
   const expiry = memberCode && new memberCode.Expiry(parts)
   const tell = reporter(parts, {
     watchers,
-    reclaimer,
-    expiry,
-    copies: view,
+    ofReplica: memberCode?.replicaReporter(parts, { watchers, reclaimer, expiry, copies: view }),
     describe: describer(parts)
   })
   kept.onFailure = error => driver.checkGone(error)
@@ -366,7 +359,9 @@ async function startOn(
     }
   })
   try {
-    await network.start(handlers(parts, configuration, helloSeal(issuers, random)))
+    // A cluster with clients has an authority, and so no secret.
+    const seal = memberCode?.helloSeal(issuers, random) ?? noSeal
+    await network.start(handlers(parts, configuration, seal))
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
@@ -380,7 +375,9 @@ async function startOn(
   }
   connectivity.dialling()
   // What is not taken over stays as hints, until the next start.
-  adoptEarlierWrites(parts, outbox, key => view.stored.replica(key)).catch(() => undefined)
+  memberCode
+    ?.adoptEarlierWrites(parts, outbox, key => view.stored.replica(key))
+    .catch(() => undefined)
   if (state.hasExpiries) expiry?.resume()
   protocol.announce(network.addresses())
   return {

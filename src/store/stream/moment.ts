@@ -2,7 +2,7 @@
 import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax, partBytesMaxDefault } from '../../core/limits.ts'
-import { recordBytesGuess } from '../../core/versions/record-codec.ts'
+import { recordBytesGuess } from '../../core/versions/record-writing.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { emptyRecord, mergeRecords, type StoredRecord } from '../../core/versions/record.ts'
 import { revocationRow } from '../../protocol/access/revocations.ts'

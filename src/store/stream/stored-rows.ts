@@ -81,8 +81,7 @@ export async function sendBlocks(
     signal.throwIfAborted()
     sealedAtBytes = rowBytes
     frames.push(await sealed.sealRows(names.blocks(stream, from, blocks++), {}, block.splice(0)))
-    if (!isLast && frames.reduce((sum, { length }) => sum + length, 0) < 2 * streamObjectBytes)
-      return
+    if (!isLast && frames.reduce((sum, { length }) => sum + length, 0) < streamObjectBytes) return
     const name = names.blocks(stream, from, blocks - frames.length)
     await sealed.bucket.replace(name, concatBytes(...frames.splice(0)))
     objects.push(name)

@@ -1,7 +1,7 @@
 /** Lets each leader call this tab's `ticket` function. A function cannot cross to another tab. */
 import { StoreError } from '../../core/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { askInTime } from '../access/ticket-sources.ts'
+import { askInTime } from '../access/ask-in-time.ts'
 import type { TicketSource } from '../api/access.ts'
 import type { Stopped } from '../runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'

@@ -20,17 +20,8 @@ import { decodePosition } from '../../protocol/feed/cursor.ts'
 import { hasAll } from '../../protocol/requests/quorum-read.ts'
 import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
 import { followList } from '../feed/list-feed.ts'
-import {
-  boundsOf,
-  intersection,
-  isCovered,
-  isIn,
-  pageSpan,
-  spanOf,
-  splitAtHole,
-  withSpan,
-  type Span
-} from '../local/spans.ts'
+import { boundsOf, isCovered, isIn, pageSpan, spanOf, type Span } from '../local/spans.ts'
+import { intersection, splitAtHole, withSpan } from '../local/span-sets.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from '../runtime/time-slice.ts'
 import type { Mismatches } from './mismatches.ts'

@@ -4,15 +4,8 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
-import {
-  boundsOf,
-  endedBefore,
-  intersection,
-  isIn,
-  withComplete,
-  withSpan,
-  type Span
-} from '../local/spans.ts'
+import { boundsOf, isIn, type Span } from '../local/spans.ts'
+import { endedBefore, intersection, withComplete, withSpan } from '../local/span-sets.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
 import { forwards, SortedRows } from '../runtime/sorted-rows.ts'

@@ -21,20 +21,20 @@ import type { ReplicaId } from '../../../src/core/identifiers.ts'
 import {
   decodeNumber,
   decodeRow,
-  encodeNumber,
-  encodeRow,
-  hintKey,
-  parseHintKey
+  encodeNumber
 } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
+import { hintKey, parseHintKey } from '../../../src/protocol/handoff/hint-keys.ts'
 import { noteRow } from '../../../src/protocol/membership/contact-note.ts'
 import { leftRow } from '../../../src/protocol/membership/minting-id.ts'
-import { graveTimesRow } from '../../../src/protocol/replica/grave-rows.ts'
+import { graveTimesRow } from '../../../src/protocol/replica/grave-keys.ts'
 import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
 import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../../src/protocol/wire/fields.ts'
 import { parts } from '../../../src/protocol/wire/messages.ts'
 import { ownOf } from '../../../src/store/service/said.ts'
-import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
+import { decodeKept } from '../../../src/store/local/kept-rows.ts'
+import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
 import { parseDescription } from '../../../src/store/disk/storage-state.ts'
 import type { Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'

@@ -4,8 +4,8 @@ import { partBytesMaxDefault, readBytesMax, valueBytesMax } from '../../../src/c
 import { nothingSuperseded } from '../../../src/core/versions/record.ts'
 import { siblingsAlone } from '../../../src/core/versions/record-values.ts'
 import { asContext, memoryStorage, type Peer, type Storage } from '../../../src/entry/nodejs.ts'
-import { withValueRows } from '../../../src/protocol/replica/value-rows.ts'
-import { encodeRow, rowKey, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
+import { withValueRows, encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
+import { rowKey, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
 import { long } from '../../setup/sample.ts'
 import {
   bytes,

@@ -17,7 +17,7 @@ import { ownId, teamsOf, userGroup } from '../../../src/entry/teams.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import { equalBytes } from '../../../src/core/bytes/bytes.ts'
 import { listPrefix } from '../../../src/core/ring/two-part-key.ts'
-import { Gate } from '../../../src/protocol/access/gate.ts'
+import { Rights } from '../../../src/protocol/access/rights.ts'
 import { keyBytes } from '../../../src/support/key-input.ts'
 import { TicketHolder } from '../../../src/store/access/ticket-holder.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
@@ -49,12 +49,12 @@ type Calls = Readonly<Record<string, (device: Device) => Promise<boolean>>>
  */
 function skipOwnChecks() {
   const own = vi.spyOn(TicketHolder.prototype, 'grants').mockReturnValue(true)
-  const gate = vi.spyOn(Gate.prototype, 'fromClient')
-  onTestFinished(() => void [own.mockRestore(), gate.mockRestore()])
+  const rights = vi.spyOn(Rights.prototype, 'fromClient')
+  onTestFinished(() => void [own.mockRestore(), rights.mockRestore()])
   return ({ peer }: Device, key: Uint8Array) =>
-    gate.mock.calls.some(([from, message], at) => {
+    rights.mock.calls.some(([from, message], at) => {
       const named = 'key' in message ? message.key : 'list' in message ? message.list : undefined
-      const isRefused = gate.mock.results[at]?.value === undefined
+      const isRefused = rights.mock.results[at]?.value === undefined
       return isRefused && from === peer.peerId && named !== undefined && equalBytes(named, key)
     })
 }

@@ -22,12 +22,14 @@ import {
 import {
   decodeNumber,
   decodeRow,
-  encodeRow,
   formatKey,
   prefixes
 } from '../../../src/protocol/machine/storage-layout.ts'
-import { gravesIn, rowOfGrave } from '../../../src/protocol/replica/grave-rows.ts'
-import { decodeKept, encodeKept } from '../../../src/store/local/kept-rows.ts'
+import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
+import { gravesIn } from '../../../src/protocol/replica/grave-rows.ts'
+import { rowOfGrave } from '../../../src/protocol/replica/grave-keys.ts'
+import { decodeKept } from '../../../src/store/local/kept-rows.ts'
+import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { readText } from '../../setup/project.ts'

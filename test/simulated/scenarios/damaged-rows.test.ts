@@ -10,7 +10,6 @@ import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
 import { replicaIdKey } from '../../../src/protocol/membership/membership.ts'
 import {
   epochLeaseKey,
-  hintKey,
   memberKey,
   metaKey,
   prefixes,
@@ -19,6 +18,7 @@ import {
   settledRingKey,
   indexedKey
 } from '../../../src/protocol/machine/storage-layout.ts'
+import { hintKey } from '../../../src/protocol/handoff/hint-keys.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, dee, hintsLeft, holders } from '../../setup/cast.ts'

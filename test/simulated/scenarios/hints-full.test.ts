@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
 import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
-import { encodeNumber, hintKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeNumber } from '../../../src/protocol/machine/storage-layout.ts'
+import { hintKey } from '../../../src/protocol/handoff/hint-keys.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 
 test('a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {

@@ -10,7 +10,7 @@ import { keptKey, prefixes } from '../../../src/protocol/machine/storage-layout.
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Collection, LiveEntries } from '../../../src/store/api/collections.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
-import { cursorKey } from '../../../src/store/local/kept-rows.ts'
+import { cursorKey } from '../../../src/store/local/kept-row-writing.ts'
 import { utf8 } from '../../../src/support/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'

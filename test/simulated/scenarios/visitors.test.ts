@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { contextActorsMax } from '../../../src/core/limits.ts'
-import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
+import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
 import { emptyRecord } from '../../../src/core/versions/record.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { long } from '../../setup/sample.ts'

@@ -5,8 +5,7 @@ import { emptyContext, withDots } from '../../../src/core/versions/causal-contex
 import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
 import { readDot, writeContext, writeDot } from '../../../src/core/versions/context-codec.ts'
 import { isStoreError } from '../../../src/core/errors.ts'
-import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { actorOf } from '../../../src/core/identifiers.ts'
+import { type ReplicaId, actorOf } from '../../../src/core/identifiers.ts'
 import { counterMax, valueBytesMax } from '../../../src/core/limits.ts'
 import {
   emptyRecord,
@@ -15,11 +14,8 @@ import {
   type StoredRecord
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import {
-  decodeRecord,
-  encodeRecord,
-  readWholeRecord
-} from '../../../src/core/versions/record-codec.ts'
+import { decodeRecord, readWholeRecord } from '../../../src/core/versions/record-codec.ts'
+import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
 import { sizesOnly } from '../../../src/core/versions/record-excerpts.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'

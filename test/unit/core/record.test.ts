@@ -18,10 +18,15 @@ import { writeOf, compareRecords } from '../../../src/core/versions/order.ts'
 import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { withValues } from '../../../src/core/versions/record-values.ts'
-import { encodeRecord } from '../../../src/core/versions/record-codec.ts'
+import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
 import { sample } from '../../setup/sample.ts'
-import type { Operation, SystemOptions } from './causal-history-model.ts'
-import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
+import {
+  type Operation,
+  type SystemOptions,
+  operations,
+  ReplicatedKey,
+  requestId
+} from './causal-history-model.ts'
 
 /** Runs a history, comparing every replica that a step touches with the model. */
 function followsModel(steps: readonly Operation[], options: SystemOptions = {}): void {

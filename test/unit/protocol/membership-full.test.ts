@@ -20,7 +20,7 @@ import {
   simulatedSigner,
   simulatedVerifier
 } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { loneParts, now } from '../../setup/peer-of.ts'
+import { loneMembership, now } from '../../setup/peer-of.ts'
 
 const io = new Io(1)
 const own = {
@@ -55,9 +55,9 @@ const leftOf = (index: number): MemberRecord => {
   return signMember(said, 'full', signer)
 }
 
-function membershipOf(view: MembershipView): Membership {
+function membershipOf(view: MembershipView) {
   io.begin(now)
-  return new Membership(loneParts(io), {
+  return loneMembership(io, {
     configuration: { cluster: 'full' },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
@@ -78,7 +78,7 @@ describe('a view at its limit of departed members', () => {
   test('deletes the oldest from disk too, in the batch that stores the next', () => {
     const member = membershipOf(view)
     const effects = io.begin(now)
-    member.gossip(peerName(1), encodeMember(leftOf(goneMembersMax + 1)))
+    member.gossip.receive(peerName(1), encodeMember(leftOf(goneMembersMax + 1)))
     const writes = effects.filter(effect => effect.kind === 'write')
     expect(writes).toHaveLength(1)
     expect(writes[0]?.batch.map(({ type, key }) => ({ type, key }))).toEqual([
@@ -115,7 +115,7 @@ describe('a full view', () => {
   const membership = (): Membership => membershipOf(view)
 
   test('ignores gossip about a newcomer without blaming the sender', () => {
-    expect(membership().gossip(peerName(1), encodeMember(newcomer))).toBe('ignore')
+    expect(membership().gossip.receive(peerName(1), encodeMember(newcomer))).toBe('ignore')
   })
 
   test('survives the hello of a newcomer', () => {

@@ -14,13 +14,12 @@ import { emptyView } from '../../../src/core/members/membership-view.ts'
 import { issueTicket } from '../../../src/core/members/ticket.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
-import { Membership } from '../../../src/protocol/membership/membership.ts'
 import {
   peerName,
   simulatedSigner,
   simulatedVerifier
 } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { loneParts, now } from '../../setup/peer-of.ts'
+import { loneMembership, now } from '../../setup/peer-of.ts'
 
 const io = new Io(1)
 const clusterKey = simulatedSigner(peerName(90))
@@ -45,9 +44,9 @@ function recordOf(index: number, issuer: typeof clusterKey | undefined): MemberR
   })
 }
 
-function membership(): Membership {
+function membership() {
   io.begin(now)
-  return new Membership(loneParts(io), {
+  return loneMembership(io, {
     configuration: { cluster: 'shop', keys: [clusterKey.peerId] },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
@@ -65,8 +64,8 @@ describe('a member record without a ticket of the cluster', () => {
   test('in gossip is not stored, forwarded or blamed on the sender', () => {
     const member = membership()
     for (const record of invented)
-      expect(member.gossip(peerName(1), encodeMember(record))).toBe('ignore')
-    expect(member.gossip(peerName(1), encodeMember(invited))).toBe('accept')
+      expect(member.gossip.receive(peerName(1), encodeMember(record))).toBe('ignore')
+    expect(member.gossip.receive(peerName(1), encodeMember(invited))).toBe('accept')
     expect(member.view.all().map(({ peerId }) => peerId)).toEqual([invited.peerId])
   })
 
@@ -93,12 +92,12 @@ test.each([
   'only a few of 10,000 $kind records in one second are checked, and a new record is accepted in the next second',
   ({ record, verdict, members }) => {
     const [member, bytes] = [membership(), encodeMember(record)]
-    const verdicts = Array.from({ length: 10_000 }, () => member.gossip(peerName(1), bytes))
+    const verdicts = Array.from({ length: 10_000 }, () => member.gossip.receive(peerName(1), bytes))
     expect(verdicts.filter(each => each !== 'ignore')).toEqual(
       Array<string>(gossipPerSecondMax).fill(verdict)
     )
     expect(member.view.all()).toHaveLength(members)
     io.begin({ ...now, ms: now.ms + 1000 })
-    expect(member.gossip(peerName(1), encodeMember(recordOf(4, clusterKey)))).toBe('accept')
+    expect(member.gossip.receive(peerName(1), encodeMember(recordOf(4, clusterKey)))).toBe('accept')
   }
 )

@@ -9,12 +9,9 @@ import { authorityOf, createKey, issueTicket } from '../../../src/platforms/node
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
 import { issuesOf } from '../../../src/store/collections/data-types/schema.ts'
-import {
-  addressCheck,
-  checkPeerOptions,
-  optionWarnings,
-  type CheckedPeerOptions
-} from '../../../src/store/input/options.ts'
+import { checkPeerOptions, type CheckedPeerOptions } from '../../../src/store/input/options.ts'
+import { addressCheck } from '../../../src/store/input/usable-addresses.ts'
+import { optionWarnings } from '../../../src/store/input/option-warnings.ts'
 
 const [secret, key] = [createSecret(), createKey()]
 const authority = authorityOf(key)

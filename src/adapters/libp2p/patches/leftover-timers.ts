@@ -2,31 +2,12 @@
  * Two timers that libp2p and gossipsub leave running when they stop. They would keep a Node.js
  * process alive for another second.
  */
-import type { GossipSub } from '@libp2p/gossipsub'
 import type { Startable } from '@libp2p/interface'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
 /** The part of libp2p's address manager that holds a timer. */
 interface AddressUpdater {
   _updatePeerStoreAddresses: (() => void) & { stop?(): void }
-}
-
-/** The same service; stopping it also cancels its next heartbeat. */
-export function withoutLastHeartbeat(gossip: GossipSub): GossipSub {
-  const service = gossip as GossipSub & Startable
-  const stop = service.stop.bind(service)
-  service.stop = () => {
-    const status = optionalPart<{ readonly status: unknown }>(
-      optionalParts.gossipTimers,
-      gossip
-    )?.status
-    clearTimeout(
-      optionalPart<{ readonly heartbeatTimeout: number }>(optionalParts.gossipStatus, status)
-        ?.heartbeatTimeout
-    )
-    return stop()
-  }
-  return gossip
 }
 
 /**

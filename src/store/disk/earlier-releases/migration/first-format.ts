@@ -30,12 +30,9 @@ import {
 import type { Storage, StorageOperation, StorageRow } from '../../../../ports/storage.ts'
 import {
   decodeRow,
-  encodeRow,
   firstFormatSpareKey,
-  hintKey,
   keyOfRow,
   metaKey,
-  parseHintKey,
   prefixes,
   rowKey,
   spareKey,
@@ -43,9 +40,10 @@ import {
   discardKey,
   settledRingKey
 } from '../../../../protocol/machine/storage-layout.ts'
+import { encodeRow, withValueRows } from '../../../../protocol/replica/value-row-writes.ts'
+import { hintKey, parseHintKey } from '../../../../protocol/handoff/hint-keys.ts'
 import { contactKey } from '../../../../protocol/membership/contact-note.ts'
 import { mintingIdKey } from '../../../../protocol/membership/minting-id.ts'
-import { withValueRows } from '../../../../protocol/replica/value-rows.ts'
 import { firstIntact, intactValues } from '../../intact-rows.ts'
 import { bytesOf, pagesOf, type ConvertedPage, type MigrationStep } from './migration-step.ts'
 

@@ -1,0 +1,120 @@
+/**
+ * What a member lets the peers do that its gate has let in. Another member may do everything. A
+ * client may send only what the table of messages opens to `anyone`, under its grants.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import {
+  grantsKey,
+  grantsList,
+  hasLabels,
+  itemsMaxOf,
+  type Grant,
+  type Right
+} from '../../core/members/grants.ts'
+import { grantsRoom } from '../../core/members/room-grants.ts'
+import { hasExpired, limitsOf, type TicketTerms } from '../../core/members/ticket.ts'
+import type { WriteCheck } from '../../core/write-check.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import type { Membership } from '../membership/membership.ts'
+import {
+  isForAnyone,
+  type ClientMessage,
+  type KeyCopy,
+  type Message,
+  type MessageOf
+} from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
+import type { Gate } from './gate.ts'
+import type { Quotas } from './quotas.ts'
+
+interface RightsParts {
+  readonly io: Io
+  readonly gate: Gate
+  readonly quotas: Quotas
+  readonly membership: Membership
+  readonly writeCheck: WriteCheck
+  readonly recognition: { answer(from: PeerId, question: MessageOf<'recognise'>): void }
+  readonly clocks: { tell(peer: PeerId, askedMs: number): void }
+  readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
+}
+
+export class Rights extends Machine<RightsParts> {
+  /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
+  fromClient(from: PeerId, message: Message): ClientRequest | undefined {
+    if (this.#termsOfClient(from) === undefined) this.parts.gate.disconnect(from)
+    else if (isForAnyone(message)) return this.#screen(from, message)
+    this.io.count('refused.ERR_FORBIDDEN')
+    return undefined
+  }
+
+  /**
+   * Asked before a watcher is notified, because a lease may outlive the ticket that it was taken
+   * under.
+   */
+  mayRead(peer: PeerId, key: Uint8Array): boolean {
+    return this.parts.gate.isMember(peer) || grantsKey(this.#grantsOf(peer), 'read', key)
+  }
+
+  /** The same for all items of a list. */
+  mayList(peer: PeerId, prefix: Uint8Array): boolean {
+    return this.parts.gate.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
+  }
+
+  /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
+  mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
+    return this.parts.gate.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
+  }
+
+  /** A handoff would pass the application's check by, and devices send their writes as puts. */
+  mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
+    if (this.parts.gate.isMember(peer)) return true
+    const grants = this.#grantsOf(peer)
+    if (this.parts.writeCheck.judge !== undefined || hasLabels(grants)) return false
+    return isOwnWrite(peer, grants, entry)
+  }
+
+  /** The bound on the list in which this peer writes an item, if it has one. */
+  itemsMax(peer: PeerId, key: Uint8Array): number | undefined {
+    const grants = this.parts.gate.clients.get(peer)?.terms.grants
+    return grants && itemsMaxOf(grants, key)
+  }
+
+  /**
+   * The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a
+   * client gets twice its watches.
+   */
+  leasesMax(peer: PeerId): number {
+    const terms = this.parts.gate.clients.get(peer)?.terms
+    return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
+  }
+
+  /** A client is told the time and the members. What it says about them is ignored. */
+  #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
+    if (message.type === 'tickets') this.parts.gate.renewed(from, message.ticket)
+    else if (message.type === 'ping')
+      this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
+    else if (message.type === 'view-summary' || message.type === 'view-records')
+      this.parts.membership.answerClient(from, message)
+    else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
+    else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
+    else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
+      this.io.count('refused.ERR_OVERLOADED')
+      this.io.send(from, refusalOf(message, 'overloaded'))
+    } else if (isGranted(this.#grantsOf(from), message)) return message
+    else {
+      this.io.count('refused.ERR_FORBIDDEN')
+      this.io.send(from, refusalOf(message, 'forbidden'))
+    }
+    return undefined
+  }
+
+  #grantsOf(client: PeerId): readonly Grant[] {
+    return this.#termsOfClient(client)?.grants ?? []
+  }
+
+  #termsOfClient(peer: PeerId): TicketTerms | undefined {
+    const terms = this.parts.gate.clients.get(peer)?.terms
+    return terms === undefined || hasExpired(terms, this.io.now.wallMs) ? undefined : terms
+  }
+}

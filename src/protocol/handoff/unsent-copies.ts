@@ -1,0 +1,66 @@
+/** Counts the copies that would be lost with this member's storage. */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { MemberStatus } from '../../core/members/member-status.ts'
+import { isRoomKey } from '../../core/room-key.ts'
+import { Machine } from '../machine/io.ts'
+import { partitionOfKey } from '../partition/routing.ts'
+import type { CompletionParts } from './completion.ts'
+
+interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints' | 'transfer'> {
+  readonly self: PeerId
+  readonly status: MemberStatus
+  readonly coordinator: { readonly open: { readonly size: number } }
+  readonly absence: {
+    readonly vouchers: { readonly all: ReadonlyMap<PeerId, ReadonlySet<number>> }
+  }
+}
+
+export class UnsentCopies extends Machine<UnsentParts> {
+  /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
+  count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
+    const { routing, index, hints, coordinator } = this.parts
+    const ring = routing.ring()
+    const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
+      this.#ownersWithCopies(partition).filter(peer => !doomed.includes(peer))
+    )
+    const isOnlyHere = (key: Uint8Array): boolean => {
+      const partition = partitionOfKey(ring, key)
+      const others = otherOwners[partition] ?? []
+      const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
+      // A hint for a former owner has not been readdressed yet, and says nothing about the current
+      // ones.
+      return (
+        others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
+      )
+    }
+    const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
+    let count =
+      coordinator.open.size +
+      [...hinted].filter(
+        ([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)
+      ).length
+    for (const [partition, others] of otherOwners.entries())
+      if (others.length === 0 && !index.isSurelyEmpty(partition))
+        count += Math.max(index.sizeOf(partition), 1)
+    return count
+  }
+
+  /**
+   * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
+   * a durable owner no tab counts.
+   */
+  #ownersWithCopies(partition: number): readonly PeerId[] {
+    const { self, status, routing, transfer, absence } = this.parts
+    const owners = routing.ring().owners(partition)
+    const others = owners.filter(owner => owner !== self)
+    const durable = others.filter(owner => routing.isDurable(owner))
+    const isGivenAway =
+      !owners.includes(self) &&
+      (!transfer.isRunning || transfer.pass.isPlanned || status === 'left')
+    const hasConfirmed = (owner: PeerId): boolean =>
+      isGivenAway && transfer.pass.owed.get(partition)?.waiting.has(owner) !== true
+    return (durable.length > 0 ? durable : others).filter(
+      owner => hasConfirmed(owner) || absence.vouchers.all.get(owner)?.has(partition) === true
+    )
+  }
+}

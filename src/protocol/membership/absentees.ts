@@ -1,0 +1,82 @@
+/**
+ * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
+ * member is evicted only if no connected peer sees it either, because this peer's own link may be
+ * at fault. For the same reason, a peer without connections evicts no member. Clients cannot be
+ * asked whom they see. So theirs count only at the only server, which may never meet another
+ * member.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { messageEntriesMax } from '../../core/limits.ts'
+import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
+import { Machine } from '../machine/io.ts'
+import { membershipMs, type Membership, type MembershipParts } from './membership.ts'
+
+interface AbsenteesParts extends Pick<
+  MembershipParts,
+  'io' | 'detector' | 'neighbourhood' | 'gate'
+> {
+  readonly membership: Membership
+}
+
+export class Absentees extends Machine<AbsenteesParts> {
+  readonly #evictAfterMs: number
+  /** Members without a connection, and since when. */
+  #absentSinceMs = new Map<PeerId, number>()
+  /**
+   * Members that were nearly due for eviction at the last heartbeat. The connected peers were asked
+   * whether they see them.
+   */
+  #missed: readonly PeerId[] = []
+
+  constructor(parts: AbsenteesParts, evictAfterMs: number) {
+    super(parts)
+    this.#evictAfterMs = evictAfterMs
+  }
+
+  /** Called at each heartbeat. */
+  evictOverdue(): void {
+    const { membership } = this.parts
+    const connected = new Set(this.parts.detector.connectedPeers())
+    const isCutOff =
+      connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
+    const evicted: MemberRecord[] = []
+    const before = this.#absentSinceMs
+    this.#absentSinceMs = new Map()
+    const missed: PeerId[] = []
+    for (const peer of this.parts.neighbourhood.neighbours) {
+      const record = membership.view.get(peer)
+      if (record === undefined || connected.has(peer)) continue
+      const isMeantToStay =
+        record.durable &&
+        (record.status !== 'leaving' || !this.parts.gate.isOperator(membership.record?.ticket))
+      if (isMeantToStay || isGone(record.status)) continue
+      const sinceMs = before.get(peer) ?? this.nowMs
+      this.#absentSinceMs.set(peer, sinceMs)
+      const leftMs = sinceMs + this.#evictAfterMs - this.nowMs
+      if (isCutOff || leftMs > 2 * membershipMs.heartbeat) continue
+      if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(membership.evictionOf(record))
+      else if (missed.length < messageEntriesMax) missed.push(peer)
+    }
+    this.#missed = missed
+    if (missed.length > 0) for (const peer of connected) this.parts.detector.ping(peer, missed)
+    membership.merge(evicted)
+    for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
+  }
+
+  #isOnlyServer(): boolean {
+    const { membership } = this.parts
+    const servers = membership.view
+      .all()
+      .filter(({ durable, status }) => durable && !isGone(status))
+    return membership.record?.durable === true && servers.length === 1
+  }
+
+  /** Another member is connected to these peers, so their absence is counted again from now. */
+  seen(peers: readonly PeerId[]): void {
+    if (peers.length === 0) return
+    this.#missed = this.#missed.filter(peer => !peers.includes(peer))
+    for (const peer of peers)
+      if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
+  }
+}

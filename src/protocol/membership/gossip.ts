@@ -1,0 +1,64 @@
+/** Judges the member records that gossip brings, and merges the new ones. A client gets no gossip. */
+import { equalBytes } from '../../core/bytes/bytes.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import {
+  checkMember,
+  decodeMember,
+  encodeMember,
+  isPassing,
+  type MemberRecord
+} from '../../core/members/member-record.ts'
+import { hasRoomFor } from '../../core/members/membership-view.ts'
+import { Machine } from '../machine/io.ts'
+import { compareVersions } from './view-exchange.ts'
+import { GossipBudget } from './gossip-budget.ts'
+import type { Membership, MembershipOptions, MembershipParts } from './membership.ts'
+
+interface GossipParts extends Pick<MembershipParts, 'io' | 'witness' | 'gate'> {
+  readonly membership: Membership
+  readonly recognition: { ignores(record: MemberRecord): boolean }
+}
+
+type GossipOptions = Pick<MembershipOptions, 'configuration' | 'verifier' | 'recordOf'>
+
+export class Gossip extends Machine<GossipParts> {
+  readonly #options: GossipOptions
+  readonly #budget = new GossipBudget(this.parts)
+
+  constructor(parts: GossipParts, options: GossipOptions) {
+    super(parts)
+    this.#options = options
+  }
+
+  /** The network forwards only gossip that is accepted. */
+  receive(from: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
+    if (!this.#budget.take(from)) return 'ignore'
+    const { membership } = this.parts
+    try {
+      const record = (this.#options.recordOf ?? decodeMember)(bytes)
+      // A full view here is not the sender's fault.
+      if (
+        isPassing(record) ||
+        !hasRoomFor(membership.view, record) ||
+        this.parts.recognition.ignores(record)
+      )
+        return 'ignore'
+      const known = membership.view.get(record.peerId)
+      // Known and outdated records need no signature check.
+      if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
+        return 'accept'
+      if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
+      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
+      checkMember(record, this.#options.configuration, this.#options.verifier, known)
+      membership.merge([record])
+      return 'accept'
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      // An honest peer checks a record before it forwards it.
+      if (error.code === 'ERR_MEMBER_RECORD_INVALID')
+        this.parts.witness.accuse('forged-member', from, error.message)
+      return error.code === 'ERR_NOT_ADMITTED' ? 'ignore' : 'reject'
+    }
+  }
+}

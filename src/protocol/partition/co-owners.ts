@@ -1,0 +1,24 @@
+/** Which other members hold the partitions of a member, or must get them. */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Routing } from './routing.ts'
+
+/** Partitions that this peer and another own in the next ring, ascending. */
+export function sharedPartitions(routing: Routing, peer: PeerId): readonly number[] {
+  const ring = routing.ring()
+  return ring.partitionsOf(routing.self).filter(partition => ring.isOwner(peer, partition))
+}
+
+/**
+ * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs,
+ * which may never return, as long as a durable owner is reachable. That owner gets everything and
+ * passes it on.
+ */
+export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
+  const owners = routing.ring().owners(partition)
+  if (
+    !routing.isLeaving() ||
+    !owners.some(owner => routing.isDurable(owner) && routing.isReachable(owner))
+  )
+    return owners
+  return owners.filter(owner => routing.isDurable(owner) || routing.isReachable(owner))
+}

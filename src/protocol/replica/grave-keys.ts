@@ -1,0 +1,79 @@
+/** Makes graves (`grave-rows.ts`), and gives their keys, their ranges and their sums. */
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
+import { recordHashBytes } from '../../core/versions/record-hash.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import type { Page, ScannedRow } from '../machine/effect.ts'
+import { metaKey, prefixes } from '../machine/storage-layout.ts'
+import { rowCodec, uint } from '../wire/fields.ts'
+import type { Grave } from '../wire/messages.ts'
+import { graveRow, placeOf } from './grave-rows.ts'
+
+/** So few that sums of marks are exact in a number. */
+export const markBytes = 6
+
+/**
+ * Meta row with the cluster times at which this storage began to keep graves, and before which it
+ * has forgotten them.
+ */
+export const graveTimesKey: Uint8Array = metaKey('graves')
+export const graveTimesRow = rowCodec('the times of graves', {
+  beganMs: uint(1),
+  forgottenMs: uint(2)
+})
+
+/** A deleted record may still hold values that a tombstone hides. They are left out. */
+export function graveOf(
+  place: Position,
+  { context, siblings }: StoredRecord,
+  dugMs: number
+): Grave {
+  return {
+    place,
+    dugMs,
+    record: { context, siblings: siblings.filter(({ value }) => value === undefined) }
+  }
+}
+
+export function graveKey({ place, record }: Grave): Uint8Array {
+  return concatBytes(prefixes.grave, place, recordHashBytes(record))
+}
+
+export function rowOfGrave(grave: Grave): ScannedRow {
+  return { key: graveKey(grave), value: graveRow.encode(grave) }
+}
+
+export function partitionOfGrave(storageKey: Uint8Array, partitions: number): number {
+  return partitionOf(placeOf(storageKey), partitions)
+}
+
+/** 48 bits that tell a grave from all others: the end of the position, mixed with the hash. */
+export function markOf(storageKey: Uint8Array): Uint8Array {
+  const end = 1 + positionBytes
+  return Uint8Array.from(
+    storageKey.subarray(end - markBytes, end),
+    (byte, at) => byte ^ (storageKey[end + at] ?? 0)
+  )
+}
+
+/** A sum of marks, with that of one more grave, or one less. */
+export function sumWith(sum: number, storageKey: Uint8Array, sign: 1 | -1): number {
+  const end = 2 ** (8 * markBytes)
+  return (sum + end + sign * markOf(storageKey).reduce((mark, byte) => mark * 256 + byte, 0)) % end
+}
+
+/** The rows of one partition. */
+export function graveRange(
+  partition: number,
+  partitions: number
+): Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array } {
+  const boundOf = (first: number): Uint8Array => {
+    const bits = first * (0x1_0000 / partitions)
+    return concatBytes(prefixes.grave, Uint8Array.of(bits >> 8, bits & 0xff))
+  }
+  return {
+    prefix: prefixes.grave,
+    after: boundOf(partition),
+    before: partition + 1 < partitions ? boundOf(partition + 1) : undefined
+  }
+}

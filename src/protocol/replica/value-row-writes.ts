@@ -1,0 +1,58 @@
+/** Which rows of large values (`value-rows.ts`) a changed copy writes and deletes. */
+import { formatDot } from '../../core/versions/dot.ts'
+import { valueBytes } from '../../core/versions/record.ts'
+import { isAtHand, isWhole } from '../../core/versions/record-values.ts'
+import { sizeOnly } from '../../core/versions/record-excerpts.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
+import { recordBytesGuess, writeRecord } from '../../core/versions/record-writing.ts'
+import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
+
+/** A value below this fraction of the row limit always stays in the row. */
+const valuesOfRow = 1024
+
+/** Splits `after` into the row to store and the changes of its value rows. */
+export function withValueRows(
+  key: Uint8Array,
+  before: LocalRow | undefined,
+  after: LocalRow | undefined,
+  bytesMax: number
+): { readonly row: LocalRow | undefined; readonly operations: readonly BatchOperation[] } {
+  const isSmall =
+    after === undefined || (valueBytes(after.record) <= bytesMax && isWhole(after.record))
+  if (isSmall && (before === undefined || isWhole(before.record)))
+    return { row: after, operations: [] }
+  const operations: BatchOperation[] = []
+  let bytes = 0
+  const siblings = (after?.record.siblings ?? []).map(sibling => {
+    const { dot, value } = sibling
+    if (!(value instanceof Uint8Array) || value.length < bytesMax / valuesOfRow) return sibling
+    bytes += value.length
+    if (bytes <= bytesMax) return sibling
+    operations.push({ type: 'put', key: valueKey(key, dot), value })
+    return sizeOnly(sibling)
+  })
+  const named = new Set(
+    siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [formatDot(sibling.dot)]))
+  )
+  for (const sibling of before?.record.siblings ?? [])
+    if (!isAtHand(sibling) && !named.has(formatDot(sibling.dot)))
+      operations.push({ type: 'delete', key: valueKey(key, sibling.dot) })
+  return {
+    row:
+      after === undefined
+        ? undefined
+        : { ...after, record: { context: after.record.context, siblings } },
+    operations
+  }
+}
+
+export function encodeRow(row: LocalRow): Uint8Array {
+  const out = borrowWriter()
+  out.uint(1, row.epoch)
+  out.uint(2, row.minted)
+  const start = out.begin(3, recordBytesGuess(row.record))
+  writeRecord(out, row.record)
+  out.end(start)
+  return finishBorrowed(out)
+}

@@ -1,0 +1,6 @@
+/** Each entry of the package says here how the migration of rows is loaded. */
+import { MigrationCode } from '../../../core/earlier-releases/migration-code.ts'
+import type * as Migration from './migration/migration.ts'
+
+/** Loads the code that migrates rows. Each platform provides its own way to do that. */
+export const rowMigration: MigrationCode<typeof Migration> = new MigrationCode()

@@ -1,0 +1,85 @@
+/** Joins and cuts spans (`spans.ts`), as the parts of a list are loaded or dropped. */
+import { type Span, isIn, isCovered } from './spans.ts'
+
+/**
+ * Adds a span to others that neither overlap nor touch, and joins it with those that it meets. The
+ * result is last.
+ */
+export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
+  let { from, before } = added
+  if (from >= before) return spans
+  const others: Span[] = []
+  for (const span of spans) {
+    if (span.before < added.from || span.from > added.before) others.push(span)
+    else
+      [from, before] = [
+        span.from < from ? span.from : from,
+        span.before > before ? span.before : before
+      ]
+  }
+  return [...others, { from, before }]
+}
+
+/**
+ * Splits `wanted` at the first place that `known` does not cover, seen from its start, or in
+ * reverse from its end. If a to m is wanted, and a to f and h to z are known, then a to f is
+ * `covered` and f to m is the `rest`.
+ */
+export function splitAtHole(
+  known: readonly Span[],
+  wanted: Span,
+  reverse: boolean
+): { readonly covered: Span; readonly rest?: Span } {
+  const { from, before } = wanted
+  const first = known.find(span =>
+    reverse ? span.from < before && before <= span.before : isIn(span, from)
+  )
+  const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
+  if (reverse ? hole <= from : hole >= before) return { covered: wanted }
+  const [low, high] = [
+    { from, before: hole },
+    { from: hole, before }
+  ]
+  return reverse ? { covered: high, rest: low } : { covered: low, rest: high }
+}
+
+/**
+ * Adds a complete span to others, each of which is complete as of a moment of its own. So they are
+ * not joined. The result is last, unless one of the others has all of it.
+ */
+export function withComplete(spans: readonly Span[], added: Span): readonly Span[] {
+  if (isCovered(spans, added)) return spans
+  return [...spans.filter(span => !isCovered([added], span)), added].slice(-completeSpansMax)
+}
+
+/** How many complete spans of one list are remembered. Beyond that, the oldest is forgotten. */
+const completeSpansMax = 32
+
+/**
+ * Ends the complete spans before an item that has been added since their moment. Say that a device
+ * has the messages up to 99, and then reads number 199 alone. It may lack any of those in between.
+ * The `current` spans get all new items in order, so what lies in one of them stays complete.
+ */
+export function endedBefore(
+  spans: readonly Span[],
+  name: string,
+  current: readonly Span[]
+): readonly Span[] {
+  const isOutdated = (span: Span): boolean => isIn(span, name) && !isCovered(current, span)
+  if (!spans.some(isOutdated)) return spans
+  return spans
+    .map(span => (isOutdated(span) ? { from: span.from, before: name } : span))
+    .reduce(withComplete, [])
+}
+
+/** What `spans` have in common with `others`. */
+export function intersection(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
+  let common: readonly Span[] = []
+  for (const a of spans)
+    for (const b of others)
+      common = withSpan(common, {
+        from: a.from > b.from ? a.from : b.from,
+        before: a.before < b.before ? a.before : b.before
+      })
+  return common
+}
