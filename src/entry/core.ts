@@ -34,7 +34,8 @@ export {
 } from '../core/versions/causal-context.ts'
 export { compareRecords, descends } from '../core/versions/order.ts'
 export { emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
-export { withDot, putSibling } from '../core/versions/puts.ts'
+export { putSibling } from '../core/versions/puts.ts'
+export { withDot } from '../core/versions/coordinated-puts.ts'
 export { recordHash } from '../core/versions/record-hash.ts'
 /** One of the concurrent values of a key. */
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>

@@ -7,7 +7,7 @@ import { budgetBytes, bundleSize, sizedApp } from '../setup/bundle-size.ts'
 
 const app = await bundleSize(sizedApp, 'with dependencies')
 
-test('an app draws after at most 95 kB of the store, dependencies included', () => {
+test('an app draws after at most 90 kB of the store, dependencies included', () => {
   const { first, all } = app
   expect(first).toBeLessThanOrEqual(budgetBytes.firstDraw)
   expect(all).toBeGreaterThan(2 * first)
@@ -27,6 +27,9 @@ test('a client loads nothing that only members need', () => {
   expect(
     having(/src\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
   ).toEqual([])
+  expect(having(/\/(rights|gossip|absentees|read-repair|hello-seal|limits\/members)\.ts/)).toEqual(
+    []
+  )
   expect(having(/libp2p\/(listening|own-addresses|ice|admission\/entrance)\.ts/)).toEqual([])
   expect(
     having(/src\/store\/.*\/(import|backup-reader|expiry|gateway|revoking|space-reclaimer)\.ts/)

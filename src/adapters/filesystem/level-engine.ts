@@ -9,7 +9,6 @@
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { ClassicLevel } from 'classic-level'
 import { pooledBytes } from '../../core/bytes/pooled-bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'

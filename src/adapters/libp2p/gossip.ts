@@ -11,7 +11,8 @@ import { gossipBytesMax, gossipLazyMin, gossipLazyShare } from '../../core/limit
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import { toHex } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { requiredPart, requiredParts } from './patches/private-parts.ts'
+import { requiredPart } from './patches/private-parts.ts'
+import { requiredMemberParts } from './patches/member-parts.ts'
 
 type GossipFactory = ReturnType<typeof gossipsub>
 
@@ -87,7 +88,7 @@ export function gossipService(
  * first would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
-  const taker = requiredPart<RpcTaker>(requiredParts.gossip, service)
+  const taker = requiredPart<RpcTaker>(requiredMemberParts.gossip, service)
   const take = taker.handleReceivedRpc.bind(taker)
   taker.handleReceivedRpc = (from, rpc) =>
     take(

@@ -13,7 +13,8 @@ import { gossipService, gossipTopic, joinGossip } from './gossip.ts'
 import { listenOnAll } from './listening.ts'
 import { announcedAddresses, ownAddresses } from './own-addresses.ts'
 import { withoutLastHeartbeat } from './patches/last-heartbeat.ts'
-import { requiredPart, requiredParts } from './patches/private-parts.ts'
+import { requiredPart } from './patches/private-parts.ts'
+import { requiredMemberParts } from './patches/member-parts.ts'
 import { relayServer } from './relay-server.ts'
 import { RelayReservations, type RelayOptions } from './relay.ts'
 import type { Mesh, MeshNeeds, TransportFactory, TransportManager } from './transport-set.ts'
@@ -151,8 +152,8 @@ function reservationStore(manager: TransportManager): ReservationStore {
     .getTransports()
     .find(each => each.listenFilter([multiaddr('/p2p-circuit')]).length > 0)
   const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
-    requiredParts.relayTransport,
+    requiredMemberParts.relayTransport,
     transport
   )
-  return requiredPart<ReservationStore>(requiredParts.reservationStore, reservationStore)
+  return requiredPart<ReservationStore>(requiredMemberParts.reservationStore, reservationStore)
 }

@@ -9,7 +9,8 @@
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'
 import { relayGrantsMax } from '../../core/limits.ts'
-import { requiredPart, requiredParts } from './patches/private-parts.ts'
+import { requiredPart } from './patches/private-parts.ts'
+import { requiredMemberParts } from './patches/member-parts.ts'
 
 /** Connections that one peer may have relayed for it; libp2p's 32 are fewer than a tab may have. */
 const relayedStreamsMax = 256
@@ -33,10 +34,10 @@ interface ReservationStore {
 export function relayServer(components: RelayComponents): unknown {
   const server = circuitRelayServer({ maxInboundHopStreams: relayedStreamsMax })(components)
   const { reservationStore } = requiredPart<{ readonly reservationStore: unknown }>(
-    requiredParts.relayServer,
+    requiredMemberParts.relayServer,
     server
   )
-  const store = requiredPart<ReservationStore>(requiredParts.relayPlaces, reservationStore)
+  const store = requiredPart<ReservationStore>(requiredMemberParts.relayPlaces, reservationStore)
   const { reservations } = store
   store.reserve = (peer, addr) => {
     for (const [holder] of reservations.size < relayGrantsMax ? [] : [...reservations.entries()])

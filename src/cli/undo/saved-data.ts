@@ -7,10 +7,14 @@ import { partsOf } from '../../core/ring/two-part-key.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { mergeHeld } from '../../core/versions/record-parts.ts'
+import { mergeHeld } from '../../core/versions/merging-parts.ts'
 import { isAtHand } from '../../core/versions/record-values.ts'
-import { emptyRecord, maximalSiblings, valueBytes } from '../../core/versions/record.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  maximalSiblings,
+  valueBytes,
+  type StoredRecord
+} from '../../core/versions/record.ts'
 import { appNames } from '../../platforms/nodejs/app/layout.ts'
 import type { SavedFile } from '../../platforms/nodejs/stream/file-bytes.ts'
 import type { Found } from '../../platforms/nodejs/stream/restoring.ts'

@@ -4,9 +4,8 @@
  * key `cart:42` then, and is `['cart', '42']` now.
  */
 import { concatBytes } from '../bytes/bytes.ts'
-import { decodeUtf8, type Reader } from '../bytes/codec.ts'
-import { keyBytesMax } from '../limits.ts'
-import { itemKey, partsOf } from '../ring/two-part-key.ts'
+import type { Reader } from '../bytes/codec.ts'
+import { partsOf } from '../ring/two-part-key.ts'
 import { highestStamp, withDots, type CausalContext } from '../versions/causal-context.ts'
 import { dotBytesMax, readDot } from '../versions/context-codec.ts'
 import type { Dot } from '../versions/dot.ts'
@@ -15,7 +14,7 @@ import { vectorOf } from '../versions/version-vector.ts'
 const REPEATED_DOTS = [1, 2] as const
 /** The stamp of a key's first write. */
 const STAMP = 1
-const COLON = 0x3a
+export const COLON = 0x3a
 
 /**
  * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. It has
@@ -35,36 +34,12 @@ export function readFirstContext(reader: Reader): CausalContext {
   return withDots({ vector, loose: [] }, loose, STAMP)
 }
 
-/**
- * The key that a collection has now for the entry that `plainKey` may have been. Names of
- * collections had no colon. `undefined` if it was no entry, or if the entry keeps its plain key:
- * that is so for the id `''`, and where the key of two parts would be too long.
- */
-export function entryKeyOf(plainKey: Uint8Array): Uint8Array | undefined {
-  const colon = plainKey.indexOf(COLON)
-  if (colon < 1 || colon === plainKey.length - 1 || decodeUtf8(plainKey) === undefined)
-    return undefined
-  const key = itemKey(plainKey.subarray(0, colon), plainKey.subarray(colon + 1))
-  return key.length > keyBytesMax ? undefined : key
-}
-
 /** The reverse of {@link entryKeyOf}. */
 export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
   const parts = partsOf(entryKey)
   return parts === undefined || parts[0].includes(COLON)
     ? undefined
     : concatBytes(parts[0], Uint8Array.of(COLON), parts[1])
-}
-
-/**
- * The context for the copy of an entry under its new key. Its stamps are 0, which no write gives,
- * so any replica can tell such a copy.
- */
-export function asCopiedEntry({ vector, loose }: CausalContext): CausalContext {
-  return {
-    vector: new Map([...vector].map(([actor, { counter }]) => [actor, { counter, stamp: 0 }])),
-    loose
-  }
 }
 
 /**

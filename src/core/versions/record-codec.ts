@@ -16,7 +16,7 @@
  * its frame.
  */
 import { covers, type CausalContext } from './causal-context.ts'
-import { Reader, Writer } from '../bytes/codec.ts'
+import { Reader, type Writer } from '../bytes/codec.ts'
 import { dotBytesMax, readContext, readDot, writeContext, writeDot } from './context-codec.ts'
 import { compareDots, type Dot } from './dot.ts'
 import { StoreError } from '../errors.ts'

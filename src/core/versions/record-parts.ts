@@ -10,7 +10,7 @@
 import { covers } from './causal-context.ts'
 import { mergeRecords, type Sibling, type StoredRecord, compareValues } from './record.ts'
 import { rivalsOf } from './rivals.ts'
-import { isAtHand, isWhole, siblingsAlone, withValues } from './record-values.ts'
+import { siblingsAlone } from './record-values.ts'
 import { sizesOnly } from './record-excerpts.ts'
 
 /**
@@ -56,19 +56,6 @@ export function missingParts(
   return [...parts, { record: sizesOnly(record), hasValues: false }]
 }
 
-/**
- * Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds.
- */
-export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
-  const merged = mergeRecords(copy, record)
-  if (merged === copy || isWhole(merged)) return merged
-  const filled = withValues(merged, copy.siblings)
-  const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(nameOf))
-  return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other)))
-    ? filled
-    : undefined
-}
-
 function groupsOf(siblings: readonly Sibling[], bytesMax: number): readonly (readonly Sibling[])[] {
   const groups: Sibling[][] = []
   let bytes = 0
@@ -91,8 +78,4 @@ function sizeOf(siblings: readonly Sibling[]): number {
       bytes + siblingBytes * (1 + superseded.length) + (value?.length ?? 0),
     0
   )
-}
-
-function nameOf({ dot, request, value }: Sibling): string {
-  return `${dot.actor}:${dot.counter}:${request}:${value?.length}`
 }

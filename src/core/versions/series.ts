@@ -12,8 +12,6 @@ import { toHex, wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
 import { writerOf, type RequestId } from '../identifiers.ts'
-import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
-import { unknownDot } from './dot.ts'
 
 /** "seri" in ASCII. */
 const mark = '73657269'
@@ -36,32 +34,6 @@ export function seriesOf(request: RequestId): RequestId {
 export function nextInSeries(name: RequestId, laterMs: number): RequestId | undefined {
   const place = Number.parseInt(name.slice(16, 24), 16) + Math.max(laterMs, 1)
   return place > placeMax ? undefined : nameAt(writerOf(name), place)
-}
-
-/** What a coordinator takes for seen by a write that stands for these series. */
-export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
-  if (series.length === 0) return seen
-  return {
-    context: seen.context,
-    writes: [
-      ...seen.writes,
-      ...series.filter(isSeries).map(request => ({ request, dot: unknownDot }))
-    ]
-  }
-}
-
-/**
- * The sibling that has superseded the edit at the end of the first of these series, or a later edit
- * of that series.
- */
-export function afterSeries(
-  { siblings }: StoredRecord,
-  [edit]: readonly RequestId[]
-): Sibling | undefined {
-  if (edit === undefined) return undefined
-  const reaches = ({ request }: SupersededWrite): boolean =>
-    request >= edit && isSeries(request) && request.startsWith(writerOf(edit))
-  return siblings.find(({ superseded }) => superseded.some(reaches))
 }
 
 function nameAt(series: string, place: number): RequestId {

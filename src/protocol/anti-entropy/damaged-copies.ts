@@ -1,12 +1,12 @@
 /** Repairs the rows of a member's replica that `damaged-rows.ts` was told of. */
 import type { CompletionParts } from '../handoff/completion.ts'
-import type { BatchOperation } from '../machine/effect.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { keyOfRow, prefixes, rowKey, settledRingKey } from '../machine/storage-layout.ts'
 import { encodeRow } from '../replica/value-row-writes.ts'
 import { parseHintKey } from '../handoff/hint-keys.ts'
 import type { Task } from '../machine/task.ts'
-import { indexHeaderBytes } from '../partition/index-rows.ts'
+import { indexedKeys, indexHeaderBytes, indexOperation } from '../partition/index-rows.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Graves } from '../replica/graves.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
@@ -42,6 +42,21 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
       default:
         this.parts.logs.broke()
         return yield* this.io.write([gone])
+    }
+  }
+
+  /**
+   * If a copy is gone and its index row is not, the sums look right and anti-entropy never brings
+   * it back.
+   */
+  *findLost(
+    rows: readonly ScannedRow[],
+    damaged: { found(keys: readonly Uint8Array[]): void }
+  ): Task {
+    for (const key of indexedKeys(rows)) {
+      const [copy, index] =
+        (yield* this.io.read([rowKey(key), indexOperation(key, undefined).key])) ?? []
+      if (copy === undefined && index !== undefined) damaged.found([rowKey(key)])
     }
   }
 

@@ -9,14 +9,14 @@
 import { scrubPageBytes, scrubPageRows } from '../../core/limits.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import type { Io } from '../machine/io.ts'
-import { rowKey } from '../machine/storage-layout.ts'
 import type { Task } from '../machine/task.ts'
-import { indexedKeys, indexOperation } from '../partition/index-rows.ts'
 import type { DamagedRows } from './damaged-rows.ts'
+import type { DamagedCopies } from './damaged-copies.ts'
 
 const pageEveryMs = 10_000
 
-export function* scrub(io: Io, damaged: DamagedRows): Task {
+/** A client has no `copies`. */
+export function* scrub(io: Io, damaged: DamagedRows, copies?: DamagedCopies): Task {
   let after: Uint8Array | undefined
   for (;;) {
     yield* io.sleep(pageEveryMs)
@@ -28,12 +28,6 @@ export function* scrub(io: Io, damaged: DamagedRows): Task {
     })
     if (rows === undefined) continue
     after = rows.at(-1)?.key
-    // If a copy is gone and its index row is not, the sums look right and anti-entropy never brings
-    // it back.
-    for (const key of indexedKeys(rows)) {
-      const [copy, index] =
-        (yield* io.read([rowKey(key), indexOperation(key, undefined).key])) ?? []
-      if (copy === undefined && index !== undefined) damaged.found([rowKey(key)])
-    }
+    if (copies !== undefined) yield* copies.findLost(rows, damaged)
   }
 }

@@ -18,6 +18,7 @@ import type { ComparisonServer } from '../partition/comparison-server.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Transfer, TransferParts } from './transfer.ts'
+import { ConcernedMembers } from './concerned-members.ts'
 
 /**
  * Time between two checks, time until a query is retried, and time that a member has for its first
@@ -52,6 +53,7 @@ export class Completion extends Machine<CompletionParts> {
   readonly #given = new Map<PeerId, string>()
   readonly #queried = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
   readonly #pingedAtMs = new Map<PeerId, number>()
+  readonly #concerned = new ConcernedMembers(this.parts)
   readonly #timer = new Timer(this.io, () => this.#query())
   /** Set while this peer queries. */
   #beganAtMs: number | undefined
@@ -110,10 +112,10 @@ export class Completion extends Machine<CompletionParts> {
   }
 
   #query(): void {
-    const { routing, neighbourhood, absence } = this.parts
+    const { routing, absence } = this.parts
     const rings = digestOfBoth(routing.rings())
     this.#timer.after(completionMs.look)
-    for (const member of neighbourhood.concerned()) {
+    for (const member of this.#concerned.peers()) {
       // Nobody owes a client anything.
       if (this.parts.gate.isClient) this.#given.set(member, rings)
       if (!routing.isReachable(member) || this.#given.get(member) === rings) continue
@@ -142,8 +144,8 @@ export class Completion extends Machine<CompletionParts> {
 
   #judge(): void {
     if (this.#beganAtMs === undefined) return
-    const { routing, neighbourhood, detector, membership } = this.parts
-    const members = neighbourhood.concerned()
+    const { routing, detector, membership } = this.parts
+    const members = this.#concerned.peers()
     const hasNotMetAll = (): boolean =>
       members.some(member => detector.opinion(member) === 'unknown') || this.#mayMissTheCluster()
     if (this.nowMs < this.#beganAtMs + completionMs.meet && hasNotMetAll()) return

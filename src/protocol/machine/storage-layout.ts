@@ -175,3 +175,13 @@ export function encodeNumber(value: number): Uint8Array {
   out.uint(1, value)
   return out.take(0)
 }
+
+/**
+ * Tells a start that there may be expiring values. They have rows like those of tombstones, for
+ * `store/engine/expiry.ts`.
+ */
+export const expiryMark: BatchOperation = {
+  type: 'put',
+  key: metaKey('expiry'),
+  value: encodeNumber(0)
+}

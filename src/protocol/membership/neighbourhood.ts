@@ -10,7 +10,7 @@ import { createRing, type Ring, type RingMember, type RingOptions } from '../../
 import { Machine, type Io } from '../machine/io.ts'
 import { ringsOf, type Rings } from './rings.ts'
 import type { FailureDetector } from './failure-detector.ts'
-import { byPartitionsShared, keepers, neighboursOf } from './wanted-peers.ts'
+import { neighboursOf } from './wanted-peers.ts'
 
 /** `createRing`, or a cached version of it. */
 export type RingFunction = (members: readonly RingMember[], options: RingOptions) => Ring
@@ -48,7 +48,6 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #gateways: readonly PeerId[] = []
   /** False until the network has been told the neighbours for the first time. */
   #isWanted = false
-  #concerned: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
   constructor(
     parts: { readonly io: Io; readonly detector: FailureDetector },
@@ -114,36 +113,8 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return { areOtherRings, hopeful: [...turned, ...peers.filter(peer => this.#isBack(peer))] }
   }
 
-  /**
-   * The members that a join or a leave of this peer has to query. In a fully connected cluster,
-   * those are all that store data. Otherwise they are the owners of this peer's partitions, in the
-   * rings with and without it.
-   */
-  concerned(): readonly PeerId[] {
-    if (!this.#hasDistant) return keepers(this.#view, this.#self)
-    if (this.#concerned?.ring !== this.#ring)
-      this.#concerned = { ring: this.#ring, peers: this.#ownersWithAndWithout() }
-    if (this.#concerned.peers.length > 0) return this.#concerned.peers
-    // A peer that owns nothing only has to be known: to the neighbours that store data, or else to
-    // any.
-    const near = keepers(this.#view, this.#self).filter(peer => this.#neighbours.has(peer))
-    return near.length > 0 ? near : [...this.#neighbours]
-  }
-
-  get #hasDistant(): boolean {
+  get hasDistant(): boolean {
     return this.#gateways.length > 0 || this.#view.present.length - 1 > this.#neighbours.size
-  }
-
-  #ownersWithAndWithout(): readonly PeerId[] {
-    const others = this.#ring.members.filter(({ peerId }) => peerId !== this.#self)
-    const isIn = others.length < this.#ring.members.length
-    const own = this.#view.get(this.#self)
-    const changed = this.ringOf(isIn || own === undefined ? others : [...others, own])
-    const [withSelf, without] = isIn ? [this.#ring, changed] : [changed, this.#ring]
-    const found = new Set(byPartitionsShared(withSelf, this.#self))
-    for (const partition of withSelf.partitionsOf(this.#self))
-      for (const owner of without.owners(partition)) found.add(owner)
-    return [...found]
   }
 
   /** True for another member that has no connection, and that no gateway would forward to. */
@@ -181,7 +152,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
 
   /** True for a member that no connection is kept to. */
   isDistant(peer: PeerId): boolean {
-    if (!this.#hasDistant || this.#neighbours.has(peer) || peer === this.#self) return false
+    if (!this.hasDistant || this.#neighbours.has(peer) || peer === this.#self) return false
     const status = this.#view.get(peer)?.status
     return status !== undefined && !isGone(status)
   }

@@ -19,7 +19,7 @@ import {
   type StoredRecord
 } from '../../core/versions/record.ts'
 import { writeOf } from '../../core/versions/order.ts'
-import { afterSeries } from '../../core/versions/series.ts'
+import { afterSeries } from '../../core/versions/series-in-records.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 

@@ -13,19 +13,14 @@ import {
   decodeRow,
   encodeNumber,
   keyOfRow,
-  metaKey,
   prefixes,
-  type LocalRow
+  type LocalRow,
+  expiryMark
 } from '../machine/storage-layout.ts'
 
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES
 const MARK = encodeNumber(0)
-/**
- * Tells a start that there may be expiring values. They have the same kind of row, for
- * `store/engine/expiry.ts`.
- */
-export const expiryMark: BatchOperation = { type: 'put', key: metaKey('expiry'), value: MARK }
 
 /**
  * Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it

@@ -158,7 +158,7 @@ export class MemberPeer extends CommonPeer {
       this.logs.run(),
       this.index.run(),
       this.#reaper.run(),
-      scrub(this.io, this.damaged)
+      scrub(this.io, this.damaged, this.damagedCopies)
     ])
       spawn(task)
     this.damaged.found(this.damagedAtStart)

@@ -18,11 +18,8 @@ import { cutoffKey } from '../../protocol/access/cutoffs.ts'
 import { revocationKey } from '../../protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { contactKey } from '../../protocol/membership/contact-note.ts'
-import { expiryMark } from '../../protocol/replica/tombstone-index.ts'
-import { joinKey } from './remembered-join.ts'
-import { replicaIdKey } from '../../protocol/membership/membership.ts'
-import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import {
+  expiryMark,
   decodeNumber,
   decodeRow,
   encodeNumber,
@@ -34,10 +31,13 @@ import {
   spareKey,
   settledRingKey
 } from '../../protocol/machine/storage-layout.ts'
+import { joinKey } from './remembered-join.ts'
+import { replicaIdKey } from '../../protocol/membership/membership.ts'
+import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { withReserve } from './reserve-use.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
-import { distrustIndex, ensureIndexed, storedSums } from './stored-index.ts'
+import { distrustIndex, ensureIndexed, storedSums, type LoadDerivedRows } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
 import { utf8 } from '../../support/text.ts'
 
@@ -48,6 +48,7 @@ export interface RememberedPeer {
 }
 
 export interface LoadOptions {
+  readonly loadDerivedRows: LoadDerivedRows
   /** The peer's in-memory state, when it reopens a lost or replaced storage. */
   readonly remembered?: RememberedPeer | undefined
   readonly recordOf?: ((bytes: Uint8Array) => MemberRecord) | undefined
@@ -113,13 +114,14 @@ export async function loadStorageState(
   configuration: ClusterConfiguration,
   random: Random,
   {
+    loadDerivedRows,
     remembered,
     recordOf = decodeMember,
     issuers = [],
     mayBeUnguarded = true,
     logger,
     advanced
-  }: LoadOptions = {}
+  }: LoadOptions
 ): Promise<StorageState> {
   const damagedRows: Uint8Array[] = []
   const found = (key: Uint8Array): void => {
@@ -168,7 +170,7 @@ export async function loadStorageState(
   if (storage.status().recovered > 0) made.push(...distrustIndex)
   await writeAtStart(storage, made, isNew)
   await markFormat(format, storage)
-  await ensureIndexed(storage)
+  await ensureIndexed(storage, loadDerivedRows)
   return { ...state, sums: await storedSums(storage) }
 }
 

@@ -5,7 +5,6 @@
 import { isStoreError } from '../../core/errors.ts'
 import { scanPageRows } from '../../core/limits.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../ports/storage.ts'
-import { indexRowOf } from '../../protocol/partition/index-rows.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
 import {
   prefixes,
@@ -13,8 +12,8 @@ import {
   indexedRow,
   summedKey
 } from '../../protocol/machine/storage-layout.ts'
-import { tombstoneRowsOf } from '../../protocol/replica/tombstone-index.ts'
 import { intactRows, readOrDamaged } from './intact-rows.ts'
+import type { derivedRowsOf } from './derived-rows.ts'
 
 /**
  * Marks the index as invalid. Must be in the same batch that records the data loss, because a crash
@@ -25,8 +24,11 @@ export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey
   key
 }))
 
+/** Loads `derivedRowsOf`. It is part of a member's code, which a storage without copies does not need. */
+export type LoadDerivedRows = () => Promise<typeof derivedRowsOf>
+
 /** Makes sure that every replica row has its index row. */
-export async function ensureIndexed(storage: Storage): Promise<void> {
+export async function ensureIndexed(storage: Storage, load: LoadDerivedRows): Promise<void> {
   if (
     (await readOrDamaged(storage, indexedKey)) instanceof Uint8Array &&
     storage.status().recovered === 0
@@ -37,9 +39,10 @@ export async function ensureIndexed(storage: Storage): Promise<void> {
   for await (const { key } of intactRows(storage, { prefix: prefixes.index }, ignore))
     await writer.add({ type: 'delete', key: key.slice() })
   await writer.flush()
+  let rowsOf: typeof derivedRowsOf | undefined
   for await (const row of intactRows(storage, { prefix: prefixes.row }, ignore)) {
-    for (const operation of readable(() => [indexRowOf(row), ...tombstoneRowsOf(row)]) ?? [])
-      await writer.add(operation)
+    rowsOf ??= await load()
+    for (const operation of rowsOf(row)) await writer.add(operation)
   }
   await writer.add(indexedRow)
   await writer.flush()
@@ -88,16 +91,6 @@ class PagedWriter {
       if (!isStoreError(error) || error.code !== 'ERR_QUOTA') throw error
       this.#isFull = true
     }
-  }
-}
-
-/** A replica row that cannot be decoded counts as lost: it gets no index row. */
-function readable<Value>(read: () => Value): Value | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (isStoreError(error)) return undefined
-    throw error
   }
 }
 

@@ -9,8 +9,8 @@ import { tellWatchers, type ReplicaEvent, type Watchers } from './reporter.ts'
 
 interface Audience {
   readonly watchers: Watchers
-  readonly reclaimer: SpaceReclaimer | undefined
-  readonly expiry: Expiry | undefined
+  readonly reclaimer: SpaceReclaimer
+  readonly expiry: Expiry
   /** Whoever keeps copies beside the replica. */
   readonly copies: { replicaStored(change: Extract<ReplicaEvent, { type: 'key-changed' }>): void }
 }
@@ -31,10 +31,10 @@ export function replicaReporter(
     switch (event.type) {
       case 'key-changed':
         copies.replicaStored(event)
-        expiry?.stored(event.record)
+        expiry.stored(event.record)
         return keyChanged(event.key)
       case 'key-dropped':
-        reclaimer?.dropped()
+        reclaimer.dropped()
         return keyChanged(event.key)
       case 'hint-stored':
         metrics.count('hint.stored')

@@ -6,24 +6,18 @@ import { MemberPeer } from '../../protocol/roles/member-peer.ts'
 import { evict } from '../cluster/eviction.ts'
 import { expireTickets, revoke } from '../cluster/revoking.ts'
 import { importBackup } from '../device/import.ts'
-import { SpaceReclaimer } from '../disk/space-reclaimer.ts'
-import { Expiry } from '../engine/expiry.ts'
 import { memberRole } from '../engine/forwarding/member-role.ts'
 import type { Platform } from '../runtime/platform.ts'
-import { replicaReporter } from '../engine/replica-reporter.ts'
-import { adoptEarlierWrites } from '../disk/earlier-releases/earlier-writes.ts'
-import { DroppedCopies } from '../local/dropped-copies.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
+import { derivedRowsOf } from '../disk/derived-rows.ts'
+import { ReplicaUpkeep } from './replica-upkeep.ts'
 
 export const memberCode = {
   MemberPeer,
-  Expiry,
-  SpaceReclaimer,
   memberRole,
+  ReplicaUpkeep,
+  derivedRowsOf,
   helloSeal,
-  DroppedCopies,
-  adoptEarlierWrites,
-  replicaReporter,
   importBackup,
   evict,
   expireTickets,

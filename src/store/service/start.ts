@@ -16,9 +16,8 @@ import { Driver } from '../engine/driver.ts'
 import { clientRole } from '../engine/forwarding/client-role.ts'
 import { Connectivity } from '../engine/connectivity.ts'
 import { notAdmitted } from '../engine/refusals.ts'
-import { noSeal } from '../engine/plain-hello.ts'
+import { noSeal, type HelloSeal } from '../engine/plain-hello.ts'
 import { handlers } from '../engine/network-handlers.ts'
-import type { DroppedCopies } from '../local/dropped-copies.ts'
 import { keptBound } from '../local/kept-bound.ts'
 import { KeptCopies } from '../local/kept-copies.ts'
 import { LocalView } from '../local/local-view.ts'
@@ -49,6 +48,7 @@ import type { Run } from '../engine/run.ts'
 import { within } from '../runtime/wait.ts'
 import { describer } from '../cluster/status.ts'
 import { DirectLink } from './direct-link.ts'
+import type { ReplicaUpkeep } from './replica-upkeep.ts'
 
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
@@ -232,6 +232,7 @@ async function startOn(
   }
   const { inspection } = platform
   const state = await loadStorageState(storage, configuration, platform.random, {
+    loadDerivedRows: async () => (await platform.loadMemberCode()).derivedRowsOf,
     remembered,
     recordOf: inspection?.recordOf,
     issuers,
@@ -271,9 +272,6 @@ async function startOn(
     inFlightMax: platform.defaults.inFlightMax,
     abandon: call => protocol.abandon(call)
   })
-  const reclaimer =
-    memberCode &&
-    new memberCode.SpaceReclaimer(storage, platform.clock, () => metrics.count('storage.reclaimed'))
   const kept = new KeptCopies(storage, platform.clock, keptBound(platform, options))
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
@@ -300,7 +298,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
-    keep: drop => dropped?.keep(drop) ?? Promise.resolve(),
+    keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
     threw,
     broke: error => {
       outbox.invariants.halt(error)
@@ -332,14 +330,10 @@ async function startOn(
   const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
-  const dropped: DroppedCopies | undefined = memberCode && new memberCode.DroppedCopies(view)
   const reads = new Reads(parts, view)
-  const expiry = memberCode && new memberCode.Expiry(parts)
-  const tell = reporter(parts, {
-    watchers,
-    ofReplica: memberCode?.replicaReporter(parts, { watchers, reclaimer, expiry, copies: view }),
-    describe: describer(parts)
-  })
+  const upkeep: ReplicaUpkeep | undefined =
+    memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
+  const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
   kept.onFailure = error => driver.checkGone(error)
   void kept.load()
   protocol.start()
@@ -359,26 +353,20 @@ async function startOn(
     }
   })
   try {
-    // A cluster with clients has an authority, and so no secret.
-    const seal = memberCode?.helloSeal(issuers, random) ?? noSeal
-    await network.start(handlers(parts, configuration, seal))
+    await network.start(handlers(parts, configuration, helloSealOf(memberCode, issuers, random)))
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
     kept.firstScan.release()
     connectivity.stop()
-    expiry?.stop()
+    upkeep?.stop()
     tickets?.stop()
     await network.stop()
     await driver.stop()
     throw error
   }
   connectivity.dialling()
-  // What is not taken over stays as hints, until the next start.
-  memberCode
-    ?.adoptEarlierWrites(parts, outbox, key => view.stored.replica(key))
-    .catch(() => undefined)
-  if (state.hasExpiries) expiry?.resume()
+  upkeep?.resume(outbox, state.hasExpiries)
   protocol.announce(network.addresses())
   return {
     run: {
@@ -397,9 +385,8 @@ async function startOn(
     release: () => {
       connectivity.stop()
       kept.firstScan.release()
-      reclaimer?.stop()
       tickets?.stop()
-      expiry?.stop()
+      upkeep?.stop()
     },
     storageGone: gone.promise,
     broken: broken.promise,
@@ -417,6 +404,14 @@ async function memberCodeIfNeeded(
   isClient: boolean
 ): Promise<MemberCode | undefined> {
   return isClient && !(await hasCopies(storage, state)) ? undefined : platform.loadMemberCode()
+}
+
+/** A cluster with clients has an authority, and so no secret. */
+function helloSealOf(
+  memberCode: MemberCode | undefined,
+  ...input: Parameters<MemberCode['helloSeal']>
+): HelloSeal {
+  return memberCode?.helloSeal(...input) ?? noSeal
 }
 
 async function addressesToJoin(

@@ -22,6 +22,10 @@ import { pathToFileURL } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import ts from 'typescript'
 import { optionalParts, requiredParts } from '../../../src/adapters/libp2p/patches/private-parts.ts'
+import {
+  optionalMemberParts,
+  requiredMemberParts
+} from '../../../src/adapters/libp2p/patches/member-parts.ts'
 import { webSocketBytesMax } from '../../../src/core/limits.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
@@ -194,9 +198,12 @@ async function firstSteps(folder: string, install: readonly string[]): Promise<v
   const { dependencies } = JSON.parse(readText('package.json')) as {
     readonly dependencies: Readonly<Record<string, string>>
   }
-  for (const name of Object.values({ ...requiredParts, ...optionalParts }).map(
-    part => part.package
-  ))
+  for (const name of Object.values({
+    ...requiredParts,
+    ...optionalParts,
+    ...requiredMemberParts,
+    ...optionalMemberParts
+  }).map(part => part.package))
     for (const path of found(name)) {
       const { version } = JSON.parse(readFileSync(join(folder, path, 'package.json'), 'utf8')) as {
         readonly version: string

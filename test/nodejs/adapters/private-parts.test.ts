@@ -9,13 +9,22 @@ import {
   otherPeerWords,
   requiredParts
 } from '../../../src/adapters/libp2p/patches/private-parts.ts'
+import {
+  optionalMemberParts,
+  requiredMemberParts
+} from '../../../src/adapters/libp2p/patches/member-parts.ts'
 import { resultOf } from '../../setup/program-process.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { sampleOf } from '../../setup/sample.ts'
 
 type Versions = Readonly<Record<string, string>>
 
-const parts = Object.values({ ...requiredParts, ...optionalParts })
+const parts = Object.values({
+  ...requiredParts,
+  ...optionalParts,
+  ...requiredMemberParts,
+  ...optionalMemberParts
+})
 const manifest = JSON.parse(readText('package.json')) as Readonly<
   Record<'dependencies' | 'devDependencies', Versions>
 >

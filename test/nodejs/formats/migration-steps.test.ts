@@ -11,6 +11,7 @@ import type { Storage, StorageRow } from '../../../src/ports/storage.ts'
 import { storedFormat } from '../../../src/core/stored-format.ts'
 import { encodeNumber, formatKey } from '../../../src/protocol/machine/storage-layout.ts'
 import { rowMigration } from '../../../src/store/disk/earlier-releases/row-migration.ts'
+import { derivedRowsOf } from '../../../src/store/disk/derived-rows.ts'
 import { loadStorageState, type StorageState } from '../../../src/store/disk/storage-state.ts'
 import { changedStorage } from '../../setup/changed-storage.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
@@ -45,12 +46,10 @@ async function load(
 ): Promise<StorageState> {
   await storage.open()
   try {
-    return await loadStorageState(
-      storage,
-      { ...configuration, cluster },
-      systemRandom(),
-      logger && { logger }
-    )
+    return await loadStorageState(storage, { ...configuration, cluster }, systemRandom(), {
+      loadDerivedRows: async () => derivedRowsOf,
+      ...(logger && { logger })
+    })
   } finally {
     await storage.close()
   }

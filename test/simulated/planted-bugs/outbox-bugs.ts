@@ -67,7 +67,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'any-place-of-series-counts',
     breaks:
       'the later edits of a series are lost once a copy of the folder has delivered an earlier one',
-    file: 'core/versions/series.ts',
+    file: 'core/versions/series-in-records.ts',
     find: 'request >= edit && ',
     replace: '',
     foundBy: byOldWrites

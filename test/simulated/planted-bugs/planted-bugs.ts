@@ -232,7 +232,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-grant-not-checked',
     breaks: 'a watcher gets live pages after its ticket has shrunk',
     file: 'protocol/feed/live-pages.ts',
-    find: ' || !this.parts.gate.mayList(peer, prefix)',
+    find: ' || !this.parts.rights.mayList(peer, prefix)',
     replace: '',
     foundBy: 'simulated/scenarios/feed.test.ts'
   },
@@ -248,7 +248,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'forged-stamps-kept',
     breaks: 'forged stamps push honest actors out of a context for good',
-    file: 'core/versions/puts.ts',
+    file: 'core/versions/coordinated-puts.ts',
     find: 'highestStamp(context) <= ceiling',
     replace: 'ceiling > 0',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -963,7 +963,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'never-evicted',
     breaks: 'a tab that is gone for good keeps its place in the ring',
-    file: 'protocol/membership/membership.ts',
+    file: 'protocol/membership/absentees.ts',
     find: 'leftMs <= 0 &&',
     replace: 'leftMs === Number.MIN_SAFE_INTEGER &&'
   },

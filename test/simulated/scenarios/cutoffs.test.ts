@@ -137,7 +137,9 @@ test('a device cannot go back to its earlier ticket', async () => {
   await cluster.run(15_000)
   await cluster.raw(client, ada, ticketsOf({ ticket: earlier }))
   expect(
-    ['a', 'b'].map(key => cluster.inside(ada).rights.mayRead(client, new TextEncoder().encode(key)))
+    ['a', 'b'].map(key =>
+      cluster.inside(ada).member?.rights.mayRead(client, new TextEncoder().encode(key))
+    )
   ).toEqual([false, true])
 })
 

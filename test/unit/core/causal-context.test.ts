@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { CausalContext } from '../../../src/core/versions/causal-context.ts'
 import {
+  type CausalContext,
   covers,
   emptyContext,
   equalContexts,
@@ -11,10 +11,9 @@ import {
   withDots
 } from '../../../src/core/versions/causal-context.ts'
 import { descends } from '../../../src/core/versions/order.ts'
-import { withDot, mayFollow } from '../../../src/core/versions/puts.ts'
+import { withDot, mayFollow } from '../../../src/core/versions/coordinated-puts.ts'
 import { compareDots, formatDot, type Dot } from '../../../src/core/versions/dot.ts'
-import type { Actor, ReplicaId } from '../../../src/core/identifiers.ts'
-import { actorOf } from '../../../src/core/identifiers.ts'
+import { type Actor, type ReplicaId, actorOf } from '../../../src/core/identifiers.ts'
 import { counterMax } from '../../../src/core/limits.ts'
 import { sample } from '../../setup/sample.ts'
 

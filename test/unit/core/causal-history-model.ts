@@ -6,10 +6,12 @@
  * must show the events that no other known event has seen.
  */
 import * as fc from 'fast-check'
-import type { CausalContext } from '../../../src/core/versions/causal-context.ts'
-import { emptyContext, stampOf } from '../../../src/core/versions/causal-context.ts'
-import type { ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
-import { actorOf } from '../../../src/core/identifiers.ts'
+import {
+  type CausalContext,
+  emptyContext,
+  stampOf
+} from '../../../src/core/versions/causal-context.ts'
+import { type ReplicaId, type RequestId, actorOf } from '../../../src/core/identifiers.ts'
 import { contextActorsMax } from '../../../src/core/limits.ts'
 import type { Dot } from '../../../src/core/versions/dot.ts'
 import {
@@ -18,7 +20,8 @@ import {
   mergeWithin,
   type StoredRecord
 } from '../../../src/core/versions/record.ts'
-import { deltaOf, afterPut, mayFollow } from '../../../src/core/versions/puts.ts'
+import { deltaOf, afterPut } from '../../../src/core/versions/puts.ts'
+import { mayFollow } from '../../../src/core/versions/coordinated-puts.ts'
 
 /** A write event: its place in the order in which the test made them. */
 export type Event = number

@@ -9,7 +9,8 @@ import {
   type StoredRecord
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { mergeHeld, missingParts } from '../../../src/core/versions/record-parts.ts'
+import { missingParts } from '../../../src/core/versions/record-parts.ts'
+import { mergeHeld } from '../../../src/core/versions/merging-parts.ts'
 import { isWhole } from '../../../src/core/versions/record-values.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, type Operation } from './causal-history-model.ts'

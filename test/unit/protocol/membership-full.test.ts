@@ -13,7 +13,6 @@ import {
 import { viewOf, type MembershipView } from '../../../src/core/members/membership-view.ts'
 import { prng } from '../../../src/core/prng.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
-import { Membership } from '../../../src/protocol/membership/membership.ts'
 import { memberKey } from '../../../src/protocol/machine/storage-layout.ts'
 import {
   peerName,
@@ -112,7 +111,7 @@ describe('a full view', () => {
   const view = viewOf(Array.from({ length: membersMax }, (_, index) => recordOf(index)))
   const newcomer = recordOf(membersMax)
   const news = recordOf(1, 5)
-  const membership = (): Membership => membershipOf(view)
+  const membership = () => membershipOf(view)
 
   test('ignores gossip about a newcomer without blaming the sender', () => {
     expect(membership().gossip.receive(peerName(1), encodeMember(newcomer))).toBe('ignore')

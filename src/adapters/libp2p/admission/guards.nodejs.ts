@@ -11,7 +11,8 @@ import type { Listener } from '@libp2p/interface'
 import { webRtcHandshakesMax, webSocketBytesMax } from '../../../core/limits.ts'
 import { endpointOf, hostText } from '../addresses.ts'
 import { peerListPath } from '../dialling/peer-list.ts'
-import { requiredPart, requiredParts } from '../patches/private-parts.ts'
+import { requiredPart } from '../patches/private-parts.ts'
+import { requiredMemberParts } from '../patches/member-parts.ts'
 import { HandedSockets } from './handed-sockets.nodejs.ts'
 import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
 import type { Stranger } from './strangers.ts'
@@ -50,7 +51,7 @@ interface OpenWebSocket extends EventEmitter {
 /** Reports each socket to the entrance before it is read. */
 export function guardedTcp(factory: TransportFactory, entrance: Entrance): TransportFactory {
   return withListeners(factory, created => {
-    const { server } = requiredPart<SocketListener>(requiredParts.tcpListener, created)
+    const { server } = requiredPart<SocketListener>(requiredMemberParts.tcpListener, created)
     shareNoFreePort(server)
     server.on('connection', socket => watch(socket, entrance))
   })
@@ -66,7 +67,7 @@ export function guardedWebSockets(
   onListening?: (handed: HandedSockets) => void
 ): TransportFactory {
   return withListeners(factory, created => {
-    const listener = requiredPart<WebSocketListener>(requiredParts.webSocketListener, created)
+    const listener = requiredPart<WebSocketListener>(requiredMemberParts.webSocketListener, created)
     const clientOf = clientsBehind(entrance.proxies ?? [])
     const strangers = new WeakMap<Duplex, Stranger>()
     const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
@@ -180,9 +181,12 @@ function guardUpgrades(
   passOn: Tunnels['takes']
 ): void {
   const { onUpgrade } = listener
-  const wsServer = requiredPart<WebSocketServer>(requiredParts.webSocketServer, listener.wsServer)
+  const wsServer = requiredPart<WebSocketServer>(
+    requiredMemberParts.webSocketServer,
+    listener.wsServer
+  )
   requiredPart<{ maxPayload: number }>(
-    requiredParts.webSocketOptions,
+    requiredMemberParts.webSocketOptions,
     wsServer.options
   ).maxPayload = webSocketBytesMax
   listener.httpRequestHandler = (request, response) => {
@@ -253,7 +257,7 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       ownPorts.add(port)
       return listen(address)
     }
-    const listener = requiredPart<WebRtcListener>(requiredParts.webRtcListener, created)
+    const listener = requiredPart<WebRtcListener>(requiredMemberParts.webRtcListener, created)
     const incoming = listener.incomingConnection.bind(listener)
     let underWay = 0
     listener.incomingConnection = async (name, host, port, signal) => {

@@ -1,7 +1,8 @@
 /** Gossipsub leaves a timer running when it stops, which keeps a process alive for a second. */
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Startable } from '@libp2p/interface'
-import { optionalPart, optionalParts } from './private-parts.ts'
+import { optionalPart } from './private-parts.ts'
+import { optionalMemberParts } from './member-parts.ts'
 
 /** The same service; stopping it also cancels its next heartbeat. */
 export function withoutLastHeartbeat(gossip: GossipSub): GossipSub {
@@ -9,11 +10,11 @@ export function withoutLastHeartbeat(gossip: GossipSub): GossipSub {
   const stop = service.stop.bind(service)
   service.stop = () => {
     const status = optionalPart<{ readonly status: unknown }>(
-      optionalParts.gossipTimers,
+      optionalMemberParts.gossipTimers,
       gossip
     )?.status
     clearTimeout(
-      optionalPart<{ readonly heartbeatTimeout: number }>(optionalParts.gossipStatus, status)
+      optionalPart<{ readonly heartbeatTimeout: number }>(optionalMemberParts.gossipStatus, status)
         ?.heartbeatTimeout
     )
     return stop()

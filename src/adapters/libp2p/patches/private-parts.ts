@@ -1,5 +1,6 @@
 /**
- * Every private part of libp2p that the adapter uses, and the only way to reach one.
+ * The private parts of libp2p that the adapter uses, and the only way to reach one. Those that only
+ * a member uses are in `member-parts.ts`.
  *
  * The compiler cannot see these parts, and a release may rename them without notice. So
  * `package.json` pins each package that is named here, a test looks each name up in that package's
@@ -9,7 +10,7 @@
  */
 import { StoreError } from '../../../core/errors.ts'
 
-interface Part {
+export interface Part {
   readonly package: string
   /** The file of that package which declares the members. */
   readonly file: string
@@ -37,71 +38,11 @@ export const requiredParts = {
     members: ['handleFrame'],
     purpose: 'to limit what a stranger may send'
   },
-  gossip: {
-    package: '@libp2p/gossipsub',
-    file: 'dist/src/gossipsub.js',
-    members: ['handleReceivedRpc'],
-    purpose: 'to keep clients from publishing'
-  },
-  relayTransport: {
-    package: '@libp2p/circuit-relay-v2',
-    file: 'dist/src/transport/index.js',
-    members: ['reservationStore'],
-    purpose: 'to stay reachable through relays'
-  },
-  reservationStore: {
-    package: '@libp2p/circuit-relay-v2',
-    file: 'dist/src/transport/reservation-store.js',
-    members: ['addRelay', 'hasReservation'],
-    purpose: 'to stay reachable through relays'
-  },
-  relayServer: {
-    package: '@libp2p/circuit-relay-v2',
-    file: 'dist/src/server/index.js',
-    members: ['reservationStore'],
-    purpose: 'to relay for as long as a peer is connected'
-  },
-  relayPlaces: {
-    package: '@libp2p/circuit-relay-v2',
-    file: 'dist/src/server/reservation-store.js',
-    members: ['reservations', 'reserve'],
-    purpose: 'to relay for as long as a peer is connected'
-  },
-  tcpListener: {
-    package: '@libp2p/tcp',
-    file: 'dist/src/listener.js',
-    members: ['server'],
-    purpose: 'to limit the connections of strangers'
-  },
   webSocketTransport: {
     package: '@libp2p/websockets',
     file: 'dist/src/index.js',
     members: ['_connect'],
     purpose: 'to close the sockets that it gives up'
-  },
-  webSocketListener: {
-    package: '@libp2p/websockets',
-    file: 'dist/src/listener.js',
-    members: ['server', 'wsServer', 'onUpgrade', 'httpRequestHandler'],
-    purpose: 'to limit strangers, and to check where a request comes from'
-  },
-  webSocketServer: {
-    package: 'ws',
-    file: 'lib/websocket-server.js',
-    members: ['options', 'handleUpgrade'],
-    purpose: 'to limit the size of messages'
-  },
-  webSocketOptions: {
-    package: 'ws',
-    file: 'lib/websocket-server.js',
-    members: ['maxPayload'],
-    purpose: 'to limit the size of messages'
-  },
-  webRtcListener: {
-    package: '@libp2p/webrtc',
-    file: 'dist/src/private-to-public/listener.js',
-    members: ['connections', 'incomingConnection'],
-    purpose: 'to limit the connections of strangers'
   }
 } as const satisfies Record<string, Part>
 
@@ -110,18 +51,6 @@ export const optionalParts = {
     package: 'libp2p',
     file: 'dist/src/address-manager/index.js',
     members: ['_updatePeerStoreAddresses'],
-    purpose: 'to end a timer at the stop'
-  },
-  gossipTimers: {
-    package: '@libp2p/gossipsub',
-    file: 'dist/src/gossipsub.js',
-    members: ['status'],
-    purpose: 'to end a timer at the stop'
-  },
-  gossipStatus: {
-    package: '@libp2p/gossipsub',
-    file: 'dist/src/gossipsub.js',
-    members: ['heartbeatTimeout'],
     purpose: 'to end a timer at the stop'
   },
   upgrader: {

@@ -10,17 +10,13 @@
  * The second release opened such a storage without noticing, so some rows may be in the second
  * format already. They stay as they are.
  */
-import { Reader } from '../../../../core/bytes/codec.ts'
+import { Reader, decodeUtf8 } from '../../../../core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../../../core/errors.ts'
 import { epochMax, identifierBytes, type RequestId } from '../../../../core/identifiers.ts'
-import { partBytesMaxDefault, valueBytesMax } from '../../../../core/limits.ts'
+import { partBytesMaxDefault, valueBytesMax, keyBytesMax } from '../../../../core/limits.ts'
 import { storedRequest } from '../../../../core/request-names.ts'
 import { dotBytesMax, readDot } from '../../../../core/versions/context-codec.ts'
-import {
-  asCopiedEntry,
-  entryKeyOf,
-  readFirstContext
-} from '../../../../core/earlier-releases/first-format.ts'
+import { readFirstContext, COLON } from '../../../../core/earlier-releases/first-format.ts'
 import {
   mergeRecords,
   nothingSuperseded,
@@ -46,6 +42,8 @@ import { contactKey } from '../../../../protocol/membership/contact-note.ts'
 import { mintingIdKey } from '../../../../protocol/membership/minting-id.ts'
 import { firstIntact, intactValues } from '../../intact-rows.ts'
 import { bytesOf, pagesOf, type ConvertedPage, type MigrationStep } from './migration-step.ts'
+import { itemKey } from '../../../../core/ring/two-part-key.ts'
+import type { CausalContext } from '../../../../core/versions/causal-context.ts'
 
 /** Meta rows that do not carry over. */
 const dropped: readonly Uint8Array[] = [
@@ -218,4 +216,28 @@ function atField(reader: Reader, field: number): Reader {
       `A row of the first format lacks its field ${field}.`
     )
   return reader
+}
+
+/**
+ * The key that a collection has now for the entry that `plainKey` may have been. Names of
+ * collections had no colon. `undefined` if it was no entry, or if the entry keeps its plain key:
+ * that is so for the id `''`, and where the key of two parts would be too long.
+ */
+export function entryKeyOf(plainKey: Uint8Array): Uint8Array | undefined {
+  const colon = plainKey.indexOf(COLON)
+  if (colon < 1 || colon === plainKey.length - 1 || decodeUtf8(plainKey) === undefined)
+    return undefined
+  const key = itemKey(plainKey.subarray(0, colon), plainKey.subarray(colon + 1))
+  return key.length > keyBytesMax ? undefined : key
+}
+
+/**
+ * The context for the copy of an entry under its new key. Its stamps are 0, which no write gives,
+ * so any replica can tell such a copy.
+ */
+export function asCopiedEntry({ vector, loose }: CausalContext): CausalContext {
+  return {
+    vector: new Map([...vector].map(([actor, { counter }]) => [actor, { counter, stamp: 0 }])),
+    loose
+  }
 }

@@ -32,6 +32,7 @@ import { firstIntact, readOrDamaged } from '../../intact-rows.ts'
 import { distrustIndex, ensureIndexed } from '../../stored-index.ts'
 import { fromFirstFormat } from './first-format.ts'
 import { bytesOf, pagesOf, type MigrationStep } from './migration-step.ts'
+import { derivedRowsOf } from '../../derived-rows.ts'
 
 /** The step from each earlier format to the next one. */
 const steps: Readonly<Record<number, MigrationStep>> = { 1: fromFirstFormat }
@@ -81,7 +82,7 @@ export async function migrate(
   const work = async (): Promise<void> => {
     for (let from = format; from < unconvertedFormat; from++)
       await new Migration(storage, from, options).run()
-    await ensureIndexed(storage)
+    await ensureIndexed(storage, async () => derivedRowsOf)
   }
   // The rows were within the limit when they were acknowledged, so it must not keep them from
   // opening.

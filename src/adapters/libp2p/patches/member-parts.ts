@@ -1,0 +1,80 @@
+/** The private parts (`private-parts.ts`) of gossip, relays and listeners. A client has none. */
+import type { Part } from './private-parts.ts'
+
+export const requiredMemberParts = {
+  gossip: {
+    package: '@libp2p/gossipsub',
+    file: 'dist/src/gossipsub.js',
+    members: ['handleReceivedRpc'],
+    purpose: 'to keep clients from publishing'
+  },
+  relayTransport: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/transport/index.js',
+    members: ['reservationStore'],
+    purpose: 'to stay reachable through relays'
+  },
+  reservationStore: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/transport/reservation-store.js',
+    members: ['addRelay', 'hasReservation'],
+    purpose: 'to stay reachable through relays'
+  },
+  relayServer: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/server/index.js',
+    members: ['reservationStore'],
+    purpose: 'to relay for as long as a peer is connected'
+  },
+  relayPlaces: {
+    package: '@libp2p/circuit-relay-v2',
+    file: 'dist/src/server/reservation-store.js',
+    members: ['reservations', 'reserve'],
+    purpose: 'to relay for as long as a peer is connected'
+  },
+  tcpListener: {
+    package: '@libp2p/tcp',
+    file: 'dist/src/listener.js',
+    members: ['server'],
+    purpose: 'to limit the connections of strangers'
+  },
+  webSocketListener: {
+    package: '@libp2p/websockets',
+    file: 'dist/src/listener.js',
+    members: ['server', 'wsServer', 'onUpgrade', 'httpRequestHandler'],
+    purpose: 'to limit strangers, and to check where a request comes from'
+  },
+  webSocketServer: {
+    package: 'ws',
+    file: 'lib/websocket-server.js',
+    members: ['options', 'handleUpgrade'],
+    purpose: 'to limit the size of messages'
+  },
+  webSocketOptions: {
+    package: 'ws',
+    file: 'lib/websocket-server.js',
+    members: ['maxPayload'],
+    purpose: 'to limit the size of messages'
+  },
+  webRtcListener: {
+    package: '@libp2p/webrtc',
+    file: 'dist/src/private-to-public/listener.js',
+    members: ['connections', 'incomingConnection'],
+    purpose: 'to limit the connections of strangers'
+  }
+} as const satisfies Record<string, Part>
+
+export const optionalMemberParts = {
+  gossipTimers: {
+    package: '@libp2p/gossipsub',
+    file: 'dist/src/gossipsub.js',
+    members: ['status'],
+    purpose: 'to end a timer at the stop'
+  },
+  gossipStatus: {
+    package: '@libp2p/gossipsub',
+    file: 'dist/src/gossipsub.js',
+    members: ['heartbeatTimeout'],
+    purpose: 'to end a timer at the stop'
+  }
+} as const satisfies Record<string, Part>

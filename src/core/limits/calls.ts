@@ -1,0 +1,223 @@
+/** The bounds of options, calls and values. A page has them before its engine has loaded. */
+
+/** Longest key in bytes; a longer one is refused with `ERR_KEY_TOO_LARGE`. (*wire*) */
+export const keyBytesMax = 1024
+/** Longest value in bytes; a larger one is refused with `ERR_VALUE_TOO_LARGE`. (*wire*) */
+export const valueBytesMax: number = 1024 * 1024
+/**
+ * Most siblings that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`.
+ * Repair and handoff are not refused by it, and neither are offline writes: all those of a member,
+ * and one of each client.
+ */
+export const siblingsMax = 64
+/**
+ * Superseded writes that a sibling lists, to recognise retries: the latest ones, each writer's
+ * last, and series of offline edits. Any other write is recognised only by peers that have seen it
+ * in their current run. (*wire*)
+ */
+export const supersededWritesMax = 32
+/**
+ * Writes that a caller's context lists by request id, in addition to the events it covers. A
+ * retried write that is not listed may reappear as a sibling if the next write goes through a peer
+ * that missed this many writes. (*wire*)
+ */
+export const seenWritesMax = 8
+/**
+ * Actors that a context remembers besides those of current siblings: as many as one put can
+ * supersede or add. Past it the least recently active are forgotten. (*wire*)
+ */
+export const contextActorsMax: number = siblingsMax + 1
+/**
+ * Loose dots that a context remembers besides those of current siblings; past it those with the
+ * lowest counters are forgotten. (*wire*)
+ */
+export const contextDotsMax = 64
+/** Largest counter of a dot: what a double holds exactly. (*wire*) */
+export const counterMax: number = Number.MAX_SAFE_INTEGER
+/**
+ * Actors, and loose dots, in the context that a caller gets. For a key with more siblings it covers
+ * the newest: a put with it supersedes these, and the next read shows the others.
+ */
+export const contextTokenActorsMax = 2048
+/**
+ * Largest sealed context token in bytes; a longer one is refused with `ERR_CONTEXT_TOO_LARGE`
+ * before it is looked at.
+ */
+export const contextTokenBytesMax: number = contextTokenActorsMax * (28 + 25) + 1024
+/**
+ * Largest frame of one message in bytes, its length prefix excluded; a longer one resets the
+ * stream. (*wire*)
+ */
+export const frameBytesMax: number = 32 * 1024 * 1024
+/**
+ * Most peers in a membership view. Departed members make room for newcomers. If there are none,
+ * newcomers are left out and counted as `refused.ERR_MEMBERS_FULL`. (*wire*)
+ */
+export const membersMax = 4096
+/** Longest address in a member record, in bytes of its text form. (*wire*) */
+export const addressBytesMax = 512
+/** Longest zone or cluster name in UTF-8 bytes. (*wire*) */
+export const nameBytesMax = 64
+/** Largest weight of a peer. (*wire*) */
+export const weightMax = 64
+/** Fewest partitions of a ring (Q); the number is a power of two. (*wire*) */
+export const partitionsMin = 8
+/** Most partitions of a ring (Q). (*wire*) */
+export const partitionsMax = 65536
+/** Most owners of a partition (N). (*wire*) */
+export const replicasMax = 16
+/**
+ * Partitions whose whole preference list a ring remembers; past it the remembered lists are dropped
+ * and computed again when asked for.
+ */
+export const walksCachedMax = 2048
+/**
+ * Requests of this peer's own callers that may be in flight; past it the one that has waited
+ * longest fails at once with `ERR_OVERLOADED`.
+ */
+export const requestsInFlightMax = 4096
+/**
+ * Bytes of keys and values that this peer's own callers may have in flight; past it the write that
+ * has waited longest fails at once with `ERR_OVERLOADED`.
+ */
+export const requestBytesInFlightMax: number = 64 * 1024 * 1024
+/**
+ * Keys that a storage incarnation may hold by default (`keysMax`); a new key past it is refused
+ * with `ERR_MAX_KEYS`.
+ */
+export const keysMaxDefault = 10_000_000
+/**
+ * Bytes of storage used by default in a browser (`storageBytesMax`); past it writes are refused
+ * with `ERR_QUOTA`.
+ */
+export const browserStorageBytesMaxDefault: number = 256 * 1024 * 1024
+/** Longest wait for a request, in milliseconds (`timeoutMs`). */
+export const timeoutMsMax = 600_000
+/**
+ * Deepest nesting of a JSON value that the `json` codec takes; deeper is refused with
+ * `ERR_VALUE_TOO_DEEP`.
+ */
+export const jsonDepthMax = 64
+/**
+ * Bytes of values that a read returns; for a larger key it fails with `ERR_TOO_MANY_SIBLINGS`, and
+ * `details` has the first of them.
+ */
+export const readBytesMax: number = 64 * 1024 * 1024
+/**
+ * Addresses to join by, to listen on or to announce that are taken in one list; a longer list is
+ * refused with `ERR_OPTIONS`.
+ */
+export const joinAddressesMax = 1024
+/** Secrets that a cluster accepts at the same time, during a rotation. (*wire*) */
+export const clusterKeysMax = 4
+/**
+ * Longest lifetime of a client's ticket, and so the time for which its revocation must be
+ * remembered.
+ */
+export const clientTicketMsMax: number = 30 * 86_400_000
+/** Members that a browser tab stays connected to. Others are dialled on demand. */
+export const neighboursMaxBrowser = 24
+/** STUN and TURN servers of a peer; more are refused with `ERR_OPTIONS`. */
+export const iceServersMax = 16
+/** Rows that a scan reads from storage at a time. */
+export const scanPageRows = 512
+/** Bytes that a scan reads from storage at a time. */
+export const scanPageBytes: number = 1024 * 1024
+/**
+ * Absence after which a member that is not durable is evicted by default (`evictAfterMs`), in
+ * milliseconds.
+ */
+export const evictAfterMsDefault = 600_000
+/**
+ * Time in contact after which a browser's peer becomes an owner by default (`settleMs`), in
+ * milliseconds.
+ */
+export const settleMsBrowser = 60_000
+/**
+ * Age at which a tombstone that all owners hold is reaped by default (`tombstoneGraceMs`), in
+ * milliseconds.
+ */
+export const tombstoneGraceMsDefault: number = 24 * 3_600_000
+/** Minimum `tombstoneGraceMs`: messages in flight must have arrived by then. */
+export const tombstoneGraceMsMin = 60_000
+/** Items that one `range` returns; `next` says that there are more. */
+export const rangeLimitMax = 10_000
+/**
+ * Entries for which a page or process remembers its last edit. Its next edit of another entry
+ * begins a new actor.
+ */
+export const editedEntriesMax = 10_000
+/**
+ * Counters whose counts a page or process remembers after it has read or deleted them. An earlier
+ * one that is put back counts anew.
+ */
+export const knownCountersMax = 20_000
+/** New records and maps that a page remembers in case they were moved. Each takes 1 or 2 kB. */
+export const createdPartsMax = 50_000
+/** The different keys or ids among those. */
+export const createdKeysMax = 20_000
+/**
+ * Memory of a page or process for the entries with fields that it does not know. One that it has
+ * forgotten loses those fields if it is put back.
+ */
+export const unknownFieldsBytesMax = 33_554_432
+/** The longest time between the put and the delete of a move. */
+export const movingMsMax = 600_000
+/** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */
+export const cancelledCountsMax = 128
+/**
+ * Actors of one device that a counter, set or map keeps apart. Each start of a page or process that
+ * edits it is one. Older ones are added up.
+ */
+export const deviceActorsMax = 64
+/**
+ * The same while `refused()` lists a write. Its edit counts only if it is retried before its actor
+ * is added up.
+ */
+export const deviceActorsBesideRefusedMax = 512
+/**
+ * Edits with a `requestId` that a value of a data type can undo, if they also ran elsewhere. It
+ * keeps as many that did run twice.
+ */
+export const namedAttemptsMax = 64
+/**
+ * The same for edits of counters without a `requestId`, unless their calls are known to have
+ * succeeded.
+ */
+export const unnamedAttemptsMax = 20
+/**
+ * Bytes of the notes on each of these kinds of edits. A note takes about 110, and for each counter
+ * that it changed 15 more than its keys.
+ */
+export const attemptNotesBytesMax = 65_536
+/**
+ * Earlier edits with a `requestId` that a value still knows, so that a repetition does nothing.
+ * Each takes 10 bytes; the oldest are forgotten.
+ */
+export const requestFingerprintsMax = 4096
+/** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
+export const presenceBytesMax = 1024
+/**
+ * Visitors of one room. A further one sees the others, but is not shown until some leave, and its
+ * room has the error `ERR_OVERLOADED`.
+ */
+export const visitorsMax = 1024
+/**
+ * Visitors that one peer has in one room, with those that left in the last seconds. Further ones
+ * are treated as in a full room.
+ */
+export const visitorsOfPeerMax = 64
+/** Writes of one `peer.batch`; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchWritesMax = 10_000
+/** Bytes of their keys and values; past it the call fails with `ERR_BATCH_TOO_LARGE`. */
+export const batchBytesMax: number = 32 * 1024 * 1024
+/**
+ * Pages of a browser's storage whose rows stay in memory after a read. Past it the oldest
+ * page goes.
+ */
+export const cachedPagesMax = 256
+/**
+ * Pages of a browser's storage that an app has read to draw early, and that stay in memory until its
+ * engine has read them too. Past it the engine reads the oldest from the disk again.
+ */
+export const earlyPagesMax = 1024

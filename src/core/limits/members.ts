@@ -1,0 +1,285 @@
+/** The bounds that the engine of a client does without: those of members, servers and bindings. */
+
+/** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */
+export const spareKeysMax = 4096
+/** Rounds in which others may outbid a call of `agree`. It then fails with `ERR_CONFLICT`. */
+export const agreeRoundsMax = 16
+/**
+ * Peers whose last call of `agree` a key remembers. A call that so many others overtake between two
+ * of its rounds fails with `ERR_CONFLICT`.
+ */
+export const agreeLineageMax = 64
+/** Calls of `agree` that wait for one key in one peer. The next fails with `ERR_OVERLOADED`. */
+export const agreeCallsMax = 4096
+/**
+ * Actions that a device keeps, both waiting and refused ones. The next `send` fails with
+ * `ERR_OVERLOADED`.
+ */
+export const actionsMax = 1000
+/**
+ * Bytes of the result of a step that are recorded. A larger one is reported, and a run on another
+ * back end fails if it uses that result.
+ */
+export const stepBytesMax: number = 256 * 1024
+/** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
+export const actionStepMsMax = 60_000
+/**
+ * Devices whose actions one back end runs at a time. The others wait for their turn. A turn that has
+ * lasted a second counts only among the actions of its name, of which there are as many at most.
+ */
+export const actionTurnsMax = 128
+/** Devices of one user among them. */
+export const actionTurnsOfUserMax = 4
+/** Bytes of a line of a history, as JSON. A larger one names its fields, and lacks their values. */
+export const historyLineBytesMax: number = 500 * 1024
+/** Hooks in a row, each called for a write of the one before. The next one is stuck instead. */
+export const hookDepthMax = 10
+/** Background jobs and hooks that are listed as stuck. Further ones are tried again all the same. */
+export const stuckJobsMax = 1000
+/** Waiting changes of one collection that a back end keeps in memory. Further ones wait on the disk. */
+export const waitingChangesMax = 50_000
+/** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
+export const claimBytesMax = 1000
+/**
+ * The last part of the limits on keys, siblings and hints. Only new writes may use it, and no other
+ * peer more than half of it.
+ */
+export const reservedShare: number = 1 / 16
+/** Senders whose use of a reserve is remembered; the least recent is forgotten first. */
+export const reserveUsersMax = 4096
+/**
+ * Watches that a peer serves for other peers, counted per key and peer; past it the watcher polls
+ * once a second instead.
+ */
+export const watchersMax = 65_536
+/**
+ * Bytes of items from which a page of a feed is full. A larger item is sent without its values,
+ * which the reader then asks for.
+ */
+export const feedPageBytes: number = 256 * 1024
+/**
+ * Requests for pages of feeds that may wait at an owner, shared as in {@link replicaWorkMax}; past
+ * it they are answered `overloaded`.
+ */
+export const feedRequestsMax = 4096
+/**
+ * Places in logs at which an owner remembers that a reader will go on; for a forgotten one it
+ * searches the log again.
+ */
+export const feedPlacesMax = 1024
+/**
+ * Pages of resets that an owner keeps packed for further readers; a forgotten one is read again.
+ */
+export const feedResetPagesMax = 64
+/**
+ * Lists of which an owner keeps a log; past it the log of the least recently followed goes, and its
+ * readers are reset.
+ */
+export const loggedListsMax = 65_536
+/**
+ * Changes that a log keeps at least, or as many as its list has items. A reader that is further
+ * behind is reset.
+ */
+export const logRowsMin = 1000
+/**
+ * How long a log keeps a change, and how long a list has a log after its last reader; a reader that
+ * was away longer may be reset.
+ */
+export const logMsMax: number = 30 * 86_400_000
+/**
+ * Bytes of devices' writes that wait at their coordinator for those before them; past it the device
+ * sends a write again later.
+ */
+export const waitingPutBytesMax: number = 32 * 1024 * 1024
+/**
+ * Units of work that may wait for this replica's storage: one per request and one per 16 KiB. Each
+ * peer, including this one, may queue as much as is still free, so one peer's flood leaves room for
+ * others. Past it requests are answered `overloaded`. New requests get half the allowance of writes
+ * that another peer coordinates.
+ */
+export const replicaWorkMax = 8192
+/**
+ * Range requests that may wait at a peer, shared as in {@link replicaWorkMax}; past it they are
+ * answered `overloaded`.
+ */
+export const rangesAskedMax = 256
+/** Range requests that scan the storage at the same time. */
+export const rangeScansMax = 2
+/** Bytes of values after which a page of a list ends. */
+export const rangeBytesMax: number = 256 * 1024
+/** Operations that may wait for one key in a replica; past it they are answered `overloaded`. */
+export const keyQueueMax = 1024
+/**
+ * Peers per partition from which an owner records missing copies; past it the oldest entry is
+ * forgotten. (*wire*)
+ */
+export const lackedPeersMax = 64
+/**
+ * Requests that a peer remembers of each kind, so that a retry is answered and not written again;
+ * the oldest is forgotten first.
+ */
+export const rememberedRequestsMax = 8192
+/** Epochs leased from storage at a time; a restart skips at most this many. */
+export const epochLeaseSize = 1024
+/**
+ * Bytes of hints kept for one peer; past it the fallback refuses further hints and does not count
+ * toward W.
+ */
+export const hintBytesPerTargetMax: number = 64 * 1024 * 1024
+/** Hints in one delivery batch. */
+export const hintBatchMax = 64
+/** Bytes of records in one handoff batch; a larger part of a record travels alone. */
+export const handoffBytesMax: number = 256 * 1024
+/** Parts of large copies whose values are read from storage at the same time; further ones wait. */
+export const valueReadsMax = 16
+/** Rows that a replica keeps decoded in memory; the least recently used is forgotten first. */
+export const rowCacheMax = 4096
+/** Bytes of values of the rows kept decoded in memory. */
+export const rowCacheBytesMax: number = 32 * 1024 * 1024
+/**
+ * Gossip messages a second that are processed of one peer, and half of those of all. The direct
+ * exchange makes up for the rest.
+ */
+export const gossipPerSecondMax = 200
+/** Keys read in one step while copies are handed off, discarded or dropped. */
+export const transferPageRows = 256
+/**
+ * Pending hints for one peer during a ring change; past it no more are added until some are
+ * delivered.
+ */
+export const transferHintsMax = 512
+/** Changes in memory while a continuous backup's bucket is away; past it a new base is sent later. */
+export const streamUnsentBytesMax: number = 64 * 1024 * 1024
+/** Changes after a continuous backup's base, which a restore puts into a temporary file; then a new base is sent. */
+export const streamLogBytesMax: number = 512 * 1024 * 1024
+/** Bytes from which an object of a continuous backup is merged no further. */
+export const streamObjectBytes: number = 4 * 1024 * 1024
+/** How long an action or a number waits for the continuous backup; then its bucket counts as away. */
+export const streamWaitMs = 5000
+/** Partitions handed off to one peer at the same time; the others wait. */
+export const givenPartitionsMax = 256
+/** Keys of those partitions; the partition that reaches it is the last. */
+export const givenKeysMax = 8192
+/**
+ * Handoff batches on their way from a server with few requests to another server. Otherwise it is
+ * one.
+ */
+export const transferSlicesMax = 6
+/** Peers that receive handoff at the same time after a ring change; the others wait. */
+export const givesMax = 8
+/** Keys whose requests are counted in one minute. At the bound the rarest are forgotten. */
+export const hotKeysMax = 1024
+/**
+ * Requests of `dynamesh top` and `dynamesh repair` that a peer serves at once. Further ones are
+ * refused.
+ */
+export const inspectionsMax = 4
+/** Open requests whose times are measured for metrics. At the bound the oldest are not measured. */
+export const timedRequestsMax = 16_384
+/** Dropped rows that trigger a compaction; fewer are not worth the work. */
+export const reclaimAfterRows = 4096
+/** Rows compacted in one step. */
+export const reclaimStretchRows = 16_384
+/**
+ * Target for the 99th percentile of a request's wait for this replica, in milliseconds; past it
+ * less background work (handoff, moves, repair) is started.
+ */
+export const foregroundTargetMs = 50
+/**
+ * Minimum rate of background work in records a second, however long requests wait. It ensures
+ * progress.
+ */
+export const backgroundRecordsPerSecondMin = 400
+/**
+ * Bytes of a large record that a read sends to one stale replica; anti-entropy repairs the rest.
+ */
+export const repairBytesMax: number = 4 * 1024 * 1024
+/**
+ * Differences that one comparison looks for; further ones are found by the next, which follows at
+ * once.
+ */
+export const differencesMax = 16_384
+/** Comparison requests from other peers that may wait for storage; further ones must be retried. */
+export const comparisonsMax = 16
+/** Index rows read in one step while the trie of a partition is loaded. */
+export const indexPageRows = 1024
+/** Partitions whose index rows are read at the same time; further ones wait. */
+export const partitionLoadsMax = 8
+/**
+ * Merkle trie entries kept in memory; past it partitions that are not being compared keep only
+ * their sums.
+ */
+export const trieEntriesMax = 262_144
+/**
+ * Total trie entries pinned by running comparisons; past it a comparison leaves further partitions
+ * to the next, which follows at once.
+ */
+export const triePinnedEntriesMax = 1_048_576
+/** Trie entries loaded for one comparison request; the rest must be requested later. */
+export const comparedEntriesMax = 32_768
+/** Partition sums written in one batch. */
+export const sumRowsMax = 1024
+/**
+ * Handshakes that a peer makes in a second that do not end with an admitted peer; further
+ * connections wait for their turn.
+ */
+export const handshakesPerSecondMax = 25
+/** Burst size of {@link handshakesPerSecondMax}. */
+export const handshakesAtOnceMax = 50
+/** Inbound WebRTC handshakes in progress at a Node.js peer; further ones must be retried. */
+export const webRtcHandshakesMax = 32
+/**
+ * Longest message of a WebSocket between peers in bytes: encrypted parts have at most 64 KiB.
+ * (*wire*)
+ */
+export const webSocketBytesMax: number = 128 * 1024
+/**
+ * Hellos, pings and tickets that a gateway forwards for one client in a second, with 16 KiB
+ * counting as one more; further ones are lost.
+ */
+export const upkeepPerSecondMax = 250
+/**
+ * WebSockets that a server passes on to others, for members behind a balancer; past it further
+ * ones are closed.
+ */
+export const tunnelsMax = 2048
+/** Connections of a Node.js peer; past it newcomers are turned away and nobody is dialled. */
+export const connectionsMaxNodejs = 256
+/**
+ * Members that a Node.js peer stays connected to. Others are dialled on demand; when room is
+ * needed, their connections are closed, least recently used first.
+ */
+export const neighboursMaxNodejs = 96
+/** Connected peers that have a reservation at a relay; past it it refuses. */
+export const relayGrantsMax = 1000
+/** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */
+export const gossipBytesMax: number = 64 * 1024
+/**
+ * Fewest connected peers outside the mesh to which a peer announces its message ids each second. It
+ * is half of gossipsub's default, because view comparison makes up for missed messages.
+ */
+export const gossipLazyMin = 3
+/**
+ * Share of all connected peers that get those announcements, where that is more than
+ * {@link gossipLazyMin}.
+ */
+export const gossipLazyShare = 0.1
+/**
+ * Bytes that a storage leaves free on its disk, so that deletes and recovery still work; growing
+ * writes get `ERR_QUOTA` (`reserveBytes`).
+ */
+export const diskReserveBytesDefault: number = 32 * 1024 * 1024
+/** How long an owner remembers what it reaped, in milliseconds. */
+export const reapedRememberedMs = 600_000
+/**
+ * Reaped keys that an owner remembers; the oldest is forgotten first, and an owner that has not
+ * reaped it yet may bring its tombstone back for a round.
+ */
+export const reapedRememberedMax = 16_384
+/**
+ * Concurrent deletes of a key that are kept apart. The next delete supersedes them all, so that
+ * they never fill the key.
+ */
+export const tombstoneSiblingsMax = 32
+/** Expired keys that are deleted at the same time; the others wait. */
+export const expiryBatchMax = 16

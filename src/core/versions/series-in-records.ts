@@ -1,0 +1,31 @@
+/** What a coordinator makes of the series (`series.ts`) that a put names. */
+import { writerOf, type RequestId } from '../identifiers.ts'
+import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
+import { unknownDot } from './dot.ts'
+import { isSeries } from './series.ts'
+
+/** What a coordinator takes for seen by a write that stands for these series. */
+export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
+  if (series.length === 0) return seen
+  return {
+    context: seen.context,
+    writes: [
+      ...seen.writes,
+      ...series.filter(isSeries).map(request => ({ request, dot: unknownDot }))
+    ]
+  }
+}
+
+/**
+ * The sibling that has superseded the edit at the end of the first of these series, or a later edit
+ * of that series.
+ */
+export function afterSeries(
+  { siblings }: StoredRecord,
+  [edit]: readonly RequestId[]
+): Sibling | undefined {
+  if (edit === undefined) return undefined
+  const reaches = ({ request }: SupersededWrite): boolean =>
+    request >= edit && isSeries(request) && request.startsWith(writerOf(edit))
+  return siblings.find(({ superseded }) => superseded.some(reaches))
+}
