@@ -15,7 +15,8 @@ import { scanPageBytes, scratchBytesMax } from '../../core/limits.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
-import { ArrayBatch, readPage, type Level } from './level-memory.ts'
+import { ArrayBatch } from './array-batch.ts'
+import { readPage, type Level } from './level-page.ts'
 import { openTables } from './open-tables.ts'
 import { nameEngineFiles } from './traced-engine.ts'
 
@@ -179,19 +180,13 @@ export class LevelEngine {
     const from = inSpace(Space.row, range.from)
     const end =
       range.end === undefined ? Uint8Array.of(Space.row + 1) : inSpace(Space.row, range.end)
-    const iterator = this.#level.iterator({
-      ...(range.isBehind ? { gt: from } : { gte: from }),
-      lt: end,
-      reverse: range.isBackwards,
-      limit: range.rowsMax,
-      highWaterMarkBytes: scanPageBytes
-    })
-    try {
-      const rows = await readPage(iterator, range.rowsMax)
-      return rows.map(([key, row]) => [plain(key).subarray(1), plain(row)] as const)
-    } finally {
-      await iterator.close()
-    }
+    const bounds = { ...(range.isBehind ? { gt: from } : { gte: from }), lt: end }
+    const rows = await readPage(
+      this.#level,
+      { ...bounds, reverse: range.isBackwards },
+      range.rowsMax
+    )
+    return rows.map(([key, row]) => [plain(key).subarray(1), plain(row)] as const)
   }
 
   /**

@@ -3,7 +3,7 @@
  * 1,000 tables of 2 MB open. So the resident memory of a server would grow with its data, far past
  * the size of a small host, and a supervisor that watches that figure would restart the server.
  */
-import { getHeapStatistics } from 'node:v8'
+import process from 'node:process'
 import type { OpenOptions } from 'classic-level'
 
 /** Node.js takes half of the memory of a small host or container for its heap. */
@@ -13,5 +13,8 @@ const fewest = { maxOpenFiles: 74, maxFileSize: 1024 * 1024 } as const
 
 /** A read from a table that is closed takes longer, so a larger host keeps LevelDB's settings. */
 export function openTables(): OpenOptions {
-  return getHeapStatistics().heap_size_limit <= smallHeapBytesMax ? fewest : {}
+  // Bun has no V8, so its figure says nothing about the host.
+  if ('bun' in process.versions) return {}
+  const heapBytes = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit
+  return heapBytes <= smallHeapBytesMax ? fewest : {}
 }

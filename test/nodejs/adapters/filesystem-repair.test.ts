@@ -313,3 +313,15 @@ test('a repair does without the info log, which LevelDB does not write on Window
   await storage.close()
   expect(spy).toHaveBeenCalledOnce()
 })
+
+test('a scan fails while a table cannot be read, and does not leave its rows out', async () => {
+  const folder = await copyOf('whole')
+  const storage = await opened(folder)
+  onTestFinished(() => storage.close())
+  const table = (await filesOf(folder, /\.ldb$/)).at(-3) as string
+  await rename(table, `${table}.away`)
+  const count = async () => (await collect(storage, ALL)).length
+  await expect(count()).rejects.toMatchObject({ code: 'ERR_IO' })
+  await rename(`${table}.away`, table)
+  expect(await count()).toBe(KEYS.length + 1)
+})

@@ -1,0 +1,53 @@
+/**
+ * Reads one page of rows. An iterator of `classic-level` that is closed before its end has two traps:
+ *
+ * - It skips a table that cannot be read, and says so only at its end. So a backup could lack rows.
+ * - It keeps a copy of its last answer until a full garbage collection, and V8 does not know of that
+ *   memory. So a long scan could hold all that it has read.
+ */
+import type { ClassicLevel, IteratorOptions } from 'classic-level'
+import { scanPageBytes } from '../../core/limits.ts'
+
+export type Level = ClassicLevel<Uint8Array, Uint8Array>
+type Row = [key: Uint8Array, value: Uint8Array]
+
+/** After an abort, `nextv` no longer asks the engine. This method behind it does. */
+interface EngineIterator {
+  _nextv(size: number): Promise<unknown>
+}
+
+/** An iterator also keeps 64 bytes for each row that it was asked for at once. */
+const rowsAtOnce = 128
+
+/** Reads until it has `rowsMax` rows, or `scanPageBytes`. */
+export async function readPage(
+  level: Level,
+  range: IteratorOptions<Uint8Array, Uint8Array>,
+  rowsMax: number
+): Promise<readonly Row[]> {
+  const enough = new AbortController()
+  const iterator = level.iterator({
+    ...range,
+    highWaterMarkBytes: scanPageBytes,
+    signal: enough.signal
+  })
+  try {
+    const rows: Row[] = []
+    for (let bytes = 0; rows.length < rowsMax && bytes < scanPageBytes;) {
+      const answer = await iterator.nextv(Math.min(rowsMax - rows.length, rowsAtOnce))
+      if (answer.length === 0) return rows
+      rows.push(...answer)
+      for (const [key, value] of answer) bytes += key.length + value.length
+    }
+    // This brings the iterator to its end, with an empty answer and without reading further.
+    enough.abort('The page is full.')
+    await (iterator as unknown as EngineIterator)._nextv(1).catch(unlessAborted)
+    return rows
+  } finally {
+    await iterator.close()
+  }
+}
+
+function unlessAborted(error: unknown): void {
+  if ((error as { readonly code?: unknown }).code !== 'LEVEL_ABORTED') throw error
+}
