@@ -4,7 +4,8 @@
  * A bound that is part of the wire contract (marked *wire*) is the same for all peers of a cluster;
  * the others may be tightened by options where the option's documentation says so.
  *
- * A bundler puts a whole file into the first script that needs one of its bounds, so there are three.
+ * There are three files, because a bundler puts a whole file into the first script that needs one
+ * of its bounds.
  */
 export * from './limits/calls.ts'
 export * from './limits/engine.ts'

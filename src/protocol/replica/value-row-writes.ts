@@ -1,4 +1,4 @@
-/** Which rows of large values (`value-rows.ts`) a changed copy writes and deletes. */
+/** What a changed copy writes: its own row, and those of its large values (`value-rows.ts`). */
 import { formatDot } from '../../core/versions/dot.ts'
 import { valueBytes } from '../../core/versions/record.ts'
 import { isAtHand, isWhole } from '../../core/versions/record-values.ts'

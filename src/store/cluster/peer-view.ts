@@ -1,4 +1,4 @@
-/** What a peer shows of itself and its cluster: members, state and the ring. Read-only. */
+/** What a peer shows of itself and its cluster: members, state and misconduct. Read-only. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { ConnectionInfo } from '../../ports/network.ts'

@@ -24,7 +24,7 @@ export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey
   key
 }))
 
-/** Loads `derivedRowsOf`. It is part of a member's code, which a storage without copies does not need. */
+/** That function is part of a member's code, which a storage without copies does not need. */
 export type LoadDerivedRows = () => Promise<typeof derivedRowsOf>
 
 /** Makes sure that every replica row has its index row. */

@@ -78,7 +78,7 @@ export function addressCheck(
   }
 }
 
-export function beyond(address: string): string {
+function beyond(address: string): string {
   return (
     `${JSON.stringify(shownAddress(address))} reaches beyond this machine, ` +
     'and this cluster has no secret: give all its peers the same one (option secret; ' +
@@ -86,6 +86,6 @@ export function beyond(address: string): string {
   )
 }
 
-export function noneUsable(problems: readonly string[]): string {
+function noneUsable(problems: readonly string[]): string {
   return `join has no usable address: ${problems.join('; ')}`
 }

@@ -1,6 +1,6 @@
 /**
- * Two timers that libp2p and gossipsub leave running when they stop. They would keep a Node.js
- * process alive for another second.
+ * A timer that libp2p leaves running when it stops. It would keep a Node.js process alive for
+ * another second. `last-heartbeat.ts` ends one of gossipsub.
  */
 import type { Startable } from '@libp2p/interface'
 import { optionalPart, optionalParts } from './private-parts.ts'

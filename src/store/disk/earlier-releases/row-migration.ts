@@ -1,4 +1,4 @@
-/** Each entry of the package says here how the migration of rows is loaded. */
+/** A page sets this up before it has loaded `../row-format.ts`, which uses it. */
 import { MigrationCode } from '../../../core/earlier-releases/migration-code.ts'
 import type * as Migration from './migration/migration.ts'
 
