@@ -5,7 +5,6 @@
  * A peer counts once, however often its answer arrives. The tally knows nothing of time, networks
  * or records: a coordinator is a tally plus a deadline.
  */
-import { assert } from './errors.ts'
 import type { PeerId } from './identifiers.ts'
 import { appended, none, without } from './containers/short-list.ts'
 
@@ -74,13 +73,4 @@ export function wasAsked(tally: QuorumTally, peer: PeerId): boolean {
 /** True when the peers asked so far can no longer reach the quorum. */
 export function isShort({ needed, acknowledged, pending }: QuorumTally): boolean {
   return acknowledged.length + pending.length < needed
-}
-
-/** Call before a caller is told that its write has a quorum. */
-export function assertQuorum({ needed, acknowledged }: QuorumTally): void {
-  assert(acknowledged.length >= needed, 'a write succeeded with fewer acknowledgements than W')
-  assert(
-    acknowledged.every((peer, place) => acknowledged.indexOf(peer) === place),
-    'one peer counted twice in a quorum'
-  )
 }

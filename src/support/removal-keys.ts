@@ -7,10 +7,6 @@ import { partsOf } from '../core/ring/two-part-key.ts'
 import { partsOfSender } from './action-keys.ts'
 import { textOf } from './text.ts'
 
-/** How the names begin that say who is in which team, and who is erased. Only back ends write them. */
-const ofRights = /^@(team:|teams:|teams-(of:|all$|erasing$)|users:erased:|users-(orders|answers)$)/
-/** A change of a team begins with a note in this list, so a full server refuses the others there. */
-const unsettledList = '@teams-unsettled'
 /** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
 export const removalMark = '-de1e7e'
 
@@ -18,15 +14,6 @@ export const removalMark = '-de1e7e'
 export const accountRemovalMark = '\n\t\r \n\t\r '
 /** Begins the id of the note that is a sign-up's first write, so a full server refuses it there. */
 export const signUpMark = 'sign-up/'
-
-/** True for the keys in which back ends keep members and erased users, and note a removal. */
-export function isKeyOfRights(key: Uint8Array): boolean {
-  const [name, item = new Uint8Array()] = partsOf(key) ?? [key]
-  // Every write asks, and few names begin with `@`.
-  if (name[0] !== 0x40) return false
-  const text = toMapKey(name)
-  return text === unsettledList ? toMapKey(item).includes(removalMark) : ofRights.test(text)
-}
 
 /** True for an action that changes a team, and adds no member, invitation or name to it. */
 export function isRemoval(name: string, input: unknown): boolean {

@@ -160,7 +160,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     // It edits entries with gets and puts of bytes, and reads teams and files out of backups.
     'support/json-faults.ts',
     'support/key-input.ts',
-    'support/removal-keys.ts',
+    'support/rights-keys.ts',
     'support/same-data.ts',
     'support/user-name.ts',
     'support/history-names.ts',

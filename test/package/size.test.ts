@@ -27,9 +27,11 @@ test('a client loads nothing that only members need', () => {
   expect(
     having(/src\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
   ).toEqual([])
-  expect(having(/\/(rights|gossip|absentees|read-repair|hello-seal|limits\/members)\.ts/)).toEqual(
-    []
-  )
+  expect(
+    having(
+      /\/(rights|operator|hosting|gossip|evictions|read-repair|hello-seal|limits\/members)\.ts/
+    )
+  ).toEqual([])
   expect(having(/libp2p\/(listening|own-addresses|ice|admission\/entrance)\.ts/)).toEqual([])
   expect(
     having(/src\/store\/.*\/(import|backup-reader|expiry|gateway|revoking|space-reclaimer)\.ts/)

@@ -100,9 +100,7 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
   const { transports, connectionsMax, isCut } = options
   return {
     addresses: { listen: [], announce: [...options.announce] },
-    connectionEncrypters: [
-      joiningNoise(transports.noiseCrypto === undefined ? {} : { crypto: transports.noiseCrypto })
-    ],
+    connectionEncrypters: [joiningNoise(transports.noise)],
     streamMuxers: [presumingStreams(sturdyYamux(), Object.values(laneProtocols))],
     // The network enforces its own limits: libp2p's would refuse members while strangers hold the
     // slots.

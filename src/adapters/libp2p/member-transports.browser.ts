@@ -4,6 +4,7 @@ import { rtcOptions } from './ice.ts'
 import { relayTransport } from './mesh.ts'
 import type { TransportFactory, TransportNeeds } from './transport-set.ts'
 
+export { usesTurn } from './dialling/turn-use.ts'
 export { iceObstacle } from './ice.ts'
 export { createMesh } from './mesh.ts'
 

@@ -3,7 +3,6 @@
  * to wait for the end of a turn.
  */
 import type { Connection, Libp2p, Transport } from '@libp2p/interface'
-import type { ICryptoInterface } from '@libp2p/noise'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -15,6 +14,7 @@ import type { Metrics } from '../../ports/metrics.ts'
 import type { IceServer, Obstacle } from '../../ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
 import type { Stranger, Strangers } from './admission/strangers.ts'
+import type { NoiseSettings } from './patches/encrypter.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
@@ -78,14 +78,15 @@ export interface TransportSet {
   load(needs: TransportNeeds): Promise<Transports>
   /** Why WebRTC has not replaced a relayed connection, as far as this end can tell. */
   iceObstacle(servers: readonly IceServer[], signal: AbortSignal): Promise<Obstacle>
+  /** True when either end of a WebRTC connection sends through a TURN server. */
+  usesTurn(connection: Connection): Promise<boolean>
   /** Not called for a client. */
   loadMesh(needs: MeshNeeds): Promise<Mesh>
   /**
-   * Ciphers for the connections that are not encrypted by the platform. They must not decrypt in
-   * place.
+   * Ciphers for the connections that are not encrypted by the platform.
    * @default libp2p's own
    */
-  readonly noiseCrypto?: ICryptoInterface
+  readonly noise?: NoiseSettings
   /**
    * Why this platform cannot or must not dial an address. `isLocal`: the cluster was joined within
    * this network.

@@ -26,6 +26,10 @@ export function browserTransports(
     isOffline: () => !navigator.onLine,
     afterTurn,
     iceObstacle: async (servers, signal) => (await loadMembers()).iceObstacle(servers, signal),
+    // A page with such a connection has that script already.
+    usesTurn: async connection =>
+      connection.remoteAddr.getComponents().some(({ name }) => name.startsWith('webrtc')) &&
+      (await loadMembers()).usesTurn(connection),
     loadMesh: async needs => (await loadMembers()).createMesh(needs),
     load: async ({ role, iceServers, webSocketPaths }) => {
       // The protocol has just started in this task. With the start of libp2p, it would hold a page

@@ -11,7 +11,7 @@ import type { HandedSockets } from './admission/handed-sockets.nodejs.ts'
 import { Strangers } from './admission/strangers.ts'
 import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards.nodejs.ts'
 import { rtcConfiguration, rtcOptions } from './ice.ts'
-import { nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
+import { avoidCopies, nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
 import { createMesh, relayTransport } from './mesh.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type {
@@ -22,10 +22,11 @@ import type {
   TransportSet
 } from './transport-set.ts'
 import { sturdyWebSockets } from './patches/web-sockets.ts'
+import { usesTurn } from './dialling/turn-use.ts'
 
 /** Transports for Node.js. */
 export const nodejsTransports: TransportSet = {
-  noiseCrypto: nodejsNoiseCrypto,
+  noise: { crypto: nodejsNoiseCrypto, tune: avoidCopies },
   connectionsMax: connectionsMaxNodejs,
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
@@ -33,6 +34,7 @@ export const nodejsTransports: TransportSet = {
     reason: 'no-path',
     message: 'WebRTC found no path. Give this peer an address that the other can dial.'
   }),
+  usesTurn,
   loadMesh: async needs => createMesh(needs),
   load: loadTransports
 }

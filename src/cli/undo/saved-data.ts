@@ -7,7 +7,7 @@ import { partsOf } from '../../core/ring/two-part-key.ts'
 import { formatDot } from '../../core/versions/dot.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { mergeHeld } from '../../core/versions/merging-parts.ts'
+import { mergeHeld } from '../../core/versions/held-records.ts'
 import { isAtHand } from '../../core/versions/record-values.ts'
 import {
   emptyRecord,

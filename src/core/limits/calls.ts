@@ -221,3 +221,15 @@ export const cachedPagesMax = 256
  * engine has read them too. Past it the engine reads the oldest from the disk again.
  */
 export const earlyPagesMax = 1024
+/**
+ * The latest writes that a sibling lists in any case. Beyond these, the last write of another
+ * writer takes the place of a later one.
+ */
+export const latestWritesMin = 16
+/**
+ * Series of offline edits that one write stands for, and that a sibling lists however many writers
+ * it has. (*wire*)
+ */
+export const seriesMax = 8
+/** Entries of one handoff or view message. (*wire*) */
+export const messageEntriesMax = 4096

@@ -130,21 +130,6 @@ export const recentWriteBytesMax: number = 4 * 1024 * 1024
  */
 export const listeningGetsMax = 8192
 /**
- * The latest writes that a sibling lists in any case. Beyond these, the last write of another
- * writer takes the place of a later one.
- */
-export const latestWritesMin = 16
-/**
- * Series of offline edits that one write stands for, and that a sibling lists however many writers
- * it has. (*wire*)
- */
-export const seriesMax = 8
-/**
- * Longest time after the start of a run in which the next run can reuse its minting id; after that
- * it mints its dots under a new id.
- */
-export const mintingIdMsMax: number = 10 * 60_000
-/**
  * Largest forward jump of cluster time accepted from another peer, in milliseconds: a hundred
  * years. So no single message can exhaust the range.
  */
@@ -167,8 +152,6 @@ export const checksMax = 2
  * later.
  */
 export const arrivalsMax = 64
-/** Entries of one handoff or view message. (*wire*) */
-export const messageEntriesMax = 4096
 /** Records of a list that one answer has at most. (*wire*) */
 export const rangeRowsMax = 1024
 /**
@@ -402,8 +385,3 @@ export const keyFilterChangesMax = 262_144
  * oldest are forgotten.
  */
 export const indeterminateEditsMax = 256
-/**
- * Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free,
- * and is then refused with `ERR_OVERLOADED`.
- */
-export const roomPlacesMax = 65_536

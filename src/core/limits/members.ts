@@ -283,3 +283,13 @@ export const reapedRememberedMax = 16_384
 export const tombstoneSiblingsMax = 32
 /** Expired keys that are deleted at the same time; the others wait. */
 export const expiryBatchMax = 16
+/**
+ * Longest time after the start of a run in which the next run can reuse its minting id; after that
+ * it mints its dots under a new id.
+ */
+export const mintingIdMsMax: number = 10 * 60_000
+/**
+ * Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free,
+ * and is then refused with `ERR_OVERLOADED`.
+ */
+export const roomPlacesMax = 65_536

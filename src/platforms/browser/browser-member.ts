@@ -7,6 +7,7 @@ export { clusterKey } from '../../adapters/identity/cluster-key.ts'
 export {
   createMesh,
   iceObstacle,
-  memberTransports
+  memberTransports,
+  usesTurn
 } from '../../adapters/libp2p/member-transports.browser.ts'
 export { memberCode } from '../../store/service/member-code.ts'

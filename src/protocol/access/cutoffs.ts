@@ -10,7 +10,7 @@
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { cutoffGraceMs, cutoffsMax } from '../../core/limits.ts'
-import { clockSkewMsMax, type TicketTerms } from '../../core/members/ticket.ts'
+import type { TicketTerms } from '../../core/members/ticket.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { metaKey } from '../machine/storage-layout.ts'
@@ -23,7 +23,7 @@ import { SignedList, type SignedListOptions, type SignedListParts } from './sign
  * Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only
  * for a moment in each hour.
  */
-const hourMs = 3_600_000
+export const hourMs = 3_600_000
 /** When a client that has not shown a new ticket is told again. */
 const reminderMs = 1000
 
@@ -42,13 +42,13 @@ type Said = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
 type CutoffsParts = SignedListParts & { readonly clocks: ServerClocks }
 
 export class Cutoffs extends Machine<CutoffsParts> {
-  readonly #list: SignedList<Said>
+  readonly list: SignedList<Said>
   readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
   #allUntilMs = -1
 
   constructor(parts: CutoffsParts, options: CutoffsOptions) {
     super(parts)
-    this.#list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
+    this.list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
       notesMax: cutoffsMax,
       row: rowCodec('a cutoff', wireParts.Cutoff),
       rowKey: cutoffKey,
@@ -69,7 +69,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
    */
   ends(peer: PeerId, { role, issuedMs }: TicketTerms): boolean {
     return (
-      role === 'client' && issuedMs <= Math.max(this.#list.get(peer)?.atMs ?? -1, this.#allUntilMs)
+      role === 'client' && issuedMs <= Math.max(this.list.get(peer)?.atMs ?? -1, this.#allUntilMs)
     )
   }
 
@@ -83,41 +83,18 @@ export class Cutoffs extends Machine<CutoffsParts> {
     for (const [peer, { terms }] of gate.clients) if (this.ends(peer, terms)) gate.disconnect(peer)
   }
 
-  hasRoomFor(peer: PeerId): boolean {
-    return this.#list.size < cutoffsMax || this.#list.get(peer) !== undefined
-  }
-
   start(): void {
     this.#forgetOutlived()
-    this.#list.start()
-  }
-
-  /**
-   * `lifetimeMs` is that of the client's longest ticket. `done` is called once another member has
-   * the cutoff, or after `timeoutMs`.
-   */
-  publish(
-    peer: PeerId,
-    lifetimeMs: number,
-    timeoutMs: number,
-    done: (isConfirmed: boolean) => void
-  ): void {
-    const known = this.#list.get(peer)
-    const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
-    const untilMs = Math.max(
-      Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs,
-      known?.untilMs ?? 0
-    )
-    this.#list.publish({ peer, atMs, untilMs }, timeoutMs, done)
+    this.list.start()
   }
 
   connected(peer: PeerId): void {
-    this.#list.connected(peer)
+    this.list.connected(peer)
   }
 
   /** `from` is a member. */
   receive(from: PeerId, news: MessageOf<'cutoffs'>): void {
-    this.#list.receive(from, news)
+    this.list.receive(from, news)
   }
 
   #took(cutoff: Cutoff): void {
@@ -130,14 +107,14 @@ export class Cutoffs extends Machine<CutoffsParts> {
       (gate.clients.get(peer)?.terms.issuedMs ?? Number.POSITIVE_INFINITY) <= atMs
     // Also a client whose ticket looks newer is told, because its issuer's clock may be ahead of
     // the operator's.
-    this.#list.send(peer, [cutoff])
-    this.io.at(this.nowMs + reminderMs, () => isBehind() && this.#list.send(peer, [cutoff]))
+    this.list.send(peer, [cutoff])
+    this.io.at(this.nowMs + reminderMs, () => isBehind() && this.list.send(peer, [cutoff]))
     this.io.at(this.nowMs + cutoffGraceMs, () => isBehind() && gate.disconnect(peer))
   }
 
   #forgetOutlived(): void {
-    this.#list.forgetOutlived()
-    if (this.#list.size > 0) this.#sweep.at(this.#nextHourMs)
+    this.list.forgetOutlived()
+    if (this.list.size > 0) this.#sweep.at(this.#nextHourMs)
   }
 
   get #nextHourMs(): number {

@@ -27,6 +27,9 @@ import { refusalOf } from '../wire/refusals.ts'
 import { isGranted, isOwnWrite, type ClientRequest } from './client-requests.ts'
 import type { Gate } from './gate.ts'
 import type { Quotas } from './quotas.ts'
+import { toHex } from '../../core/bytes/bytes.ts'
+import { branchDigestBytes } from '../../core/members/view-branches.ts'
+import { answerSummary, summaryOf, viewDigest } from '../membership/view-exchange.ts'
 
 interface RightsParts {
   readonly io: Io
@@ -95,7 +98,7 @@ export class Rights extends Machine<RightsParts> {
     else if (message.type === 'ping')
       this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
     else if (message.type === 'view-summary' || message.type === 'view-records')
-      this.parts.membership.answerClient(from, message)
+      this.#answerView(from, message)
     else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
     else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
     else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
@@ -107,6 +110,21 @@ export class Rights extends Machine<RightsParts> {
       this.io.send(from, refusalOf(message, 'forbidden'))
     }
     return undefined
+  }
+
+  /** Tells a client what it lacks, and changes nothing here. */
+  #answerView(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
+    const { membership } = this.parts
+    const view = membership.shared
+    if (message.type === 'view-records')
+      membership.sendRecords(client, [...new Set(message.wanted)])
+    else if (message.branches.length !== branchDigestBytes)
+      this.io.send(client, answerSummary(view, message))
+    else
+      this.io.send(
+        client,
+        toHex(message.branches) === view.digest ? viewDigest(view) : summaryOf(view)
+      )
   }
 
   #grantsOf(client: PeerId): readonly Grant[] {

@@ -65,19 +65,20 @@ export interface SignedListOptions extends GateOptions {
 
 export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
   readonly gate: Gate
+  readonly member: { readonly evictions: { evict(peer: PeerId): void } } | undefined
 }
 
 export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
+  /** Is told the notes that a member sends, known or not. */
+  onHeard: ((notes: readonly Said[]) => void) | undefined
   readonly #options: SignedListOptions
-  readonly #kind: NoteKind<Said>
+  readonly kind: NoteKind<Said>
   readonly #byPeer = new Map<PeerId, Signed<Said> & { readonly branch: number }>()
   /** For each branch, the XOR of 4 bytes of its notes' hashes. */
   readonly #digests = new Uint8Array(4 * revocationBranches)
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => undefined })
   readonly #timer = new Timer(this.io, () => this.#compare())
   readonly #checking = new Semaphore(1)
-  /** Callers that wait until another member passes their note back. */
-  readonly #waiting = new Set<{ readonly said: Said; end(isConfirmed: boolean): void }>()
   #arrivals = 0
   #turn = 0
 
@@ -89,7 +90,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   ) {
     super(parts)
     this.#options = options
-    this.#kind = kind
+    this.kind = kind
     for (const note of rows.map(({ value }) => kind.row.decode(value)))
       if (note !== undefined) this.#add(note)
   }
@@ -102,36 +103,18 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     return this.#byPeer.get(peer)
   }
 
+  /** True when the newest note about the peer is durable here. */
+  isKept(peer: PeerId): boolean {
+    return this.#keeper.isKept(peer)
+  }
+
   /** The note that one more would push out. */
   get nextForgotten(): Said | undefined {
-    return this.size < this.#kind.notesMax ? undefined : this.#firstForgotten()
+    return this.size < this.kind.notesMax ? undefined : this.#firstForgotten()
   }
 
   start(): void {
     if (this.size > 0) this.#timer.after(compareEveryMs)
-  }
-
-  /**
-   * `done` is called once another member has the note, or after `timeoutMs`. A peer that is alone
-   * waits only for its disk.
-   */
-  publish(said: Said, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
-    const { self, membership } = this.parts
-    const waiter = {
-      said,
-      end: (isConfirmed: boolean): void =>
-        this.#waiting.delete(waiter) ? done(isConfirmed) : undefined
-    }
-    this.#waiting.add(waiter)
-    this.io.at(this.nowMs + timeoutMs, () => waiter.end(false))
-    const signature = this.#options.signer.sign(this.#kind.signedBytes(said))
-    this.take(
-      [{ ...said, issuer: self, signature, ticket: membership.record?.ticket ?? new Uint8Array() }],
-      () => {
-        if (membership.view.present.length === 1 && membership.record?.durable === true)
-          this.io.at(0, () => waiter.end(this.#keeper.isKept(said.peer)))
-      }
-    )
   }
 
   connected(peer: PeerId): void {
@@ -142,13 +125,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   /** `from` is a member. */
   receive(from: PeerId, { notes, digests, isAnswer }: ListNews<Signed<Said>>): void {
     if (this.parts.gate.isOpen) return
-    for (const waiter of this.#waiting)
-      if (
-        notes.some(
-          note => note.peer === waiter.said.peer && !this.#kind.isForgottenBefore(note, waiter.said)
-        )
-      )
-        waiter.end(true)
+    this.onHeard?.(notes)
     // Those beyond the bound come again with a comparison.
     if (notes.length > 0 && this.#arrivals < arrivalsMax) {
       this.#arrivals += 1
@@ -170,7 +147,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
         digests: new Uint8Array(),
         isAnswer: false
       }
-      this.io.send(to, this.#kind.messageOf(news), lane)
+      this.io.send(to, this.kind.messageOf(news), lane)
     }
   }
 
@@ -196,7 +173,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   /** Valid notes take effect at once, and are passed on when their write has ended. */
   take(notes: readonly Signed<Said>[], told?: () => void): void {
     const { gate } = this.parts
-    const kind = this.#kind
+    const kind = this.kind
     const rows: MemberRows[] = []
     const news: Signed<Said>[] = []
     for (const note of notes) {
@@ -223,14 +200,14 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
 
   forgetOutlived(): void {
     const outlived = [...this.#byPeer.values()].filter(
-      note => this.#kind.isOutlived?.(note) === true
+      note => this.kind.isOutlived?.(note) === true
     )
     for (const note of outlived) this.#remove(note)
     this.#keeper.keep(outlived.map(({ peer }) => this.#noRow(peer)))
   }
 
   #noRow(peer: PeerId): MemberRows {
-    return { peer, batch: [{ type: 'delete', key: this.#kind.rowKey(peer) }] }
+    return { peer, batch: [{ type: 'delete', key: this.kind.rowKey(peer) }] }
   }
 
   #compare(): void {
@@ -242,7 +219,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   #sendDigests(to: PeerId, isAnswer: boolean): void {
-    this.io.send(to, this.#kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
+    this.io.send(to, this.kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
   }
 
   *#check(notes: readonly Signed<Said>[]): Task {
@@ -260,7 +237,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
       checkTicket(ticket, issuer, configuration, verifier)
       return (
         this.parts.gate.isOperator(ticket) &&
-        verifier.verify(issuer, this.#kind.signedBytes(note), signature)
+        verifier.verify(issuer, this.kind.signedBytes(note), signature)
       )
     } catch (error) {
       if (!isStoreError(error)) throw error
@@ -271,8 +248,8 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   #isNews(note: Said): boolean {
     const known = this.#byPeer.get(note.peer)
     return (
-      this.#kind.isOutlived?.(note) !== true &&
-      (known === undefined || this.#kind.isForgottenBefore(known, note))
+      this.kind.isOutlived?.(note) !== true &&
+      (known === undefined || this.kind.isForgottenBefore(known, note))
     )
   }
 
@@ -281,7 +258,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     const known = this.#byPeer.get(note.peer)
     if (known !== undefined) this.#toggleDigest(known)
     this.#byPeer.set(note.peer, { ...note, branch: this.#toggleDigest(note) })
-    const first = this.size > this.#kind.notesMax ? this.#firstForgotten() : undefined
+    const first = this.size > this.kind.notesMax ? this.#firstForgotten() : undefined
     if (first !== undefined) this.#remove(first)
     return first?.peer
   }
@@ -293,7 +270,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
 
   /** Returns the note's branch. */
   #toggleDigest(note: Said): number {
-    const hash = sha256(this.#kind.signedBytes(note))
+    const hash = sha256(this.kind.signedBytes(note))
     const branch = (hash[4] ?? 0) % revocationBranches
     const digest = digestAt(this.#digests, branch)
     digest.set(digest.map((byte, index) => byte ^ (hash[index] ?? 0)))
@@ -302,7 +279,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
 
   #firstForgotten(): Said {
     return [...this.#byPeer.values()].reduce((first, other) =>
-      this.#kind.isForgottenBefore(other, first) ? other : first
+      this.kind.isForgottenBefore(other, first) ? other : first
     )
   }
 }

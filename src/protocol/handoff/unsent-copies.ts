@@ -1,9 +1,9 @@
-/** Counts the copies that would be lost with this member's storage. */
+/** Finds the copies that would be lost with this member's storage. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import { Machine } from '../machine/io.ts'
-import { partitionOfKey } from '../partition/routing.ts'
+import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionParts } from './completion.ts'
 
 interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints' | 'transfer'> {
@@ -16,6 +16,22 @@ interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints
 }
 
 export class UnsentCopies extends Machine<UnsentParts> {
+  /** The keys in `scope` with a hint for each durable owner, and whether one of those is reached. */
+  *hinted(
+    servers: readonly PeerId[],
+    scope: (name: string) => boolean
+  ): Generator<readonly [key: Uint8Array, isReached: boolean]> {
+    const { routing, hints } = this.parts
+    for (const server of servers) {
+      for (const [name, { key }] of hints.targets.get(server)?.hints ?? []) {
+        if (!scope(name)) continue
+        const owners = ownersOf(routing, key).filter(owner => routing.isDurable(owner))
+        if (owners.every(owner => hints.find(owner, key) !== undefined))
+          yield [key, owners.some(owner => routing.isReachable(owner))]
+      }
+    }
+  }
+
   /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     const { routing, index, hints, coordinator } = this.parts

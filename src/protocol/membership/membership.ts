@@ -10,12 +10,10 @@
 import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { arrivalsMax, checksMax, goneMembersMax } from '../../core/limits.ts'
+import { arrivalsMax, checksMax } from '../../core/limits.ts'
 import {
   checkMember,
   encodeMember,
-  evictionOf,
-  isFirstRun,
   isPassing,
   nextEnding,
   publishableAddresses,
@@ -92,7 +90,12 @@ export interface MembershipParts {
   readonly member:
     | {
         readonly departure: { heard(from: PeerId): void }
-        readonly absentees: { evictOverdue(): void; seen(peers: readonly PeerId[]): void }
+        readonly evictions: {
+          evictOverdue(): void
+          evict(peer: PeerId): void
+          mayBeForgotten(record: MemberRecord): boolean
+          seen(peers: readonly PeerId[]): void
+        }
       }
     | undefined
   readonly gate: {
@@ -153,6 +156,11 @@ export class Membership extends Machine<MembershipParts> {
       : this.#view
   }
 
+  /** It has this peer's latest ticket. */
+  get signer(): MemberSigner {
+    return this.#options.signer
+  }
+
   get status(): MemberStatus {
     return this.#own.status
   }
@@ -179,7 +187,7 @@ export class Membership extends Machine<MembershipParts> {
       if (peer !== undefined && this.parts.viewPolling.takesTurn(peer)) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
-      if (!this.parts.gate.isClient) this.parts.member?.absentees.evictOverdue()
+      if (!this.parts.gate.isClient) this.parts.member?.evictions.evictOverdue()
       if (this.nowMs >= this.#broadcastAtMs) this.#broadcast()
     })
   }
@@ -234,19 +242,6 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#own.status !== 'left') this.#publish()
   }
 
-  /** Tells a client what it lacks, and changes nothing here. */
-  answerClient(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
-    const view = this.shared
-    if (message.type === 'view-records') this.#sendRecords(client, [...new Set(message.wanted)])
-    else if (message.branches.length !== branchDigestBytes)
-      this.io.send(client, answerSummary(view, message))
-    else
-      this.io.send(
-        client,
-        toHex(message.branches) === view.digest ? viewDigest(view) : summaryOf(view)
-      )
-  }
-
   /** `record` and `members` are from the hello of the new connection. */
   connected(
     peer: PeerId,
@@ -254,9 +249,10 @@ export class Membership extends Machine<MembershipParts> {
     members: readonly MemberRecord[] = []
   ): void {
     if (record !== undefined) {
-      const isForgotten = this.#mayBeForgotten(record)
+      const { member, gate } = this.parts
+      const isForgotten = member?.evictions.mayBeForgotten(record) === true
       this.merge([record])
-      if (isForgotten && !this.parts.gate.isClient) this.evict(peer)
+      if (isForgotten && !gate.isClient) member.evictions.evict(peer)
     }
     if (members.length > 0 && this.#arrivals < arrivalsMax)
       spawn(this.#membersArrived(peer, members))
@@ -291,7 +287,7 @@ export class Membership extends Machine<MembershipParts> {
 
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (message.type === 'view-records') {
-      this.#sendRecords(from, message.wanted)
+      this.sendRecords(from, message.wanted)
       // Records beyond the bound come again with the next comparison.
       if (message.records.length > 0 && this.#arrivals < arrivalsMax)
         spawn(this.#recordsArrived(from, message.records))
@@ -300,42 +296,8 @@ export class Membership extends Machine<MembershipParts> {
     else this.#summaryArrived(from, message)
   }
 
-  /**
-   * Declares a member gone for good. `told` is called once the write has ended, durable or not, and
-   * the eviction has been sent.
-   */
-  evict(peer: PeerId, told?: () => void): void {
-    const record = this.#view.get(peer)
-    if (record === undefined || isGone(record.status)) return told?.()
-    const eviction = this.evictionOf(record)
-    this.merge([eviction], () => this.#tell(eviction, told))
-  }
-
-  evictionOf(record: MemberRecord): MemberRecord {
-    return signMember(
-      evictionOf(record, nextEnding(this.#view.lastEnding)),
-      this.#options.configuration.cluster,
-      this.#options.signer
-    )
-  }
-
-  /**
-   * True for an unknown member that is up and past its first run, while this view may have
-   * forgotten old evictions. The member may have been evicted, and then lacks the writes to its
-   * partitions since.
-   */
-  #mayBeForgotten(record: MemberRecord): boolean {
-    const isUp = this.#own.status === 'up' && record.status === 'up' && !isPassing(record)
-    return (
-      isUp &&
-      !isFirstRun(record) &&
-      this.#view.goneCount >= goneMembersMax &&
-      this.#view.get(record.peerId) === undefined
-    )
-  }
-
   /** Connected peers get the record directly, all others by gossip. */
-  #tell(record: MemberRecord, told?: () => void): void {
+  tell(record: MemberRecord, told?: () => void): void {
     if (!isPassing(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
       for (const peer of this.parts.detector.connectedPeers())
@@ -376,7 +338,7 @@ export class Membership extends Machine<MembershipParts> {
     else if (this.#firstExchange !== undefined) this.#firstExchange = { with: from }
   }
 
-  #sendRecords(to: PeerId, peers: readonly PeerId[]): void {
+  sendRecords(to: PeerId, peers: readonly PeerId[]): void {
     const records = peers.flatMap(peer => this.shared.get(peer) ?? [])
     if (records.length > 0) this.io.send(to, { type: 'view-records', records, wanted: [] })
   }
@@ -424,7 +386,7 @@ export class Membership extends Machine<MembershipParts> {
     const outdone = news.flatMap(record =>
       this.shared.get(record.peerId) === record ? [] : [record.peerId]
     )
-    this.#sendRecords(from, outdone)
+    this.sendRecords(from, outdone)
     if (this.#firstExchange?.with === from) this.#knowsMembers()
     this.#agreed()
   }
@@ -530,7 +492,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#sequence += 1
     this.#view = this.#view.with(record)
     const batch = [this.identityRow(), memberRow(record), takeMintingId]
-    this.#keeper.keep([{ peer: signer.peerId, batch }], () => this.#tell(record, told))
+    this.#keeper.keep([{ peer: signer.peerId, batch }], () => this.tell(record, told))
     this.parts.membersChanged([signer.peerId])
   }
 

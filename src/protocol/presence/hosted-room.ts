@@ -10,7 +10,6 @@ import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomPlacesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
-import type { Right } from '../../core/members/grants.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -29,7 +28,7 @@ const lateMs = 500
 
 export interface HostedParts extends LinkParts {
   readonly gate: Gate
-  readonly member: { readonly rights: Rights } | undefined
+  readonly rights: Rights
 }
 
 /** What the rooms of one host share. */
@@ -67,7 +66,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     this.#readers = new RoomReaders({
       io: this.io,
       log: this.#log,
-      mayRead: peer => this.#may(peer, 'read')
+      mayRead: peer => parts.rights.mayVisit(peer, 'read', room)
     })
     this.#ended = ended
     this.#sweepMs = this.nowMs + presenceMs.lease
@@ -122,7 +121,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
 
   #admit(from: PeerId, { said, renewed }: MessageOf<'visit'>): VisitStatus {
     if (said.length + renewed.length === 0) return 'ok'
-    if (!this.#may(from, 'write')) return 'read-only'
+    if (!this.parts.rights.mayVisit(from, 'write', this.room)) return 'read-only'
     const refused = said.filter(stay => !this.#enter(from, stay))
     for (const id of [...renewed, ...said.map(stay => stay.id)]) {
       const lease = this.#leases.get(nameOf(from, id))
@@ -151,12 +150,6 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
         isRelayed: false
       })
     return true
-  }
-
-  /** A client that reaches nobody hosts the room for its own tabs. */
-  #may(peer: PeerId, right: Right): boolean {
-    const { member, gate } = this.parts
-    return member?.rights.mayVisit(peer, right, this.room) ?? gate.isMember(peer)
   }
 
   #sweep(): void {

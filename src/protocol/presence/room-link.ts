@@ -12,7 +12,7 @@ import type { Rpc } from '../membership/rpc.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
 import type { HostParts } from './hosts.ts'
-import { costOf, flow, ranOut } from './room-log.ts'
+import { costOf, flow, ranOut } from './room-flow.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
 /** Least time between two messages with changes of this peer's visitors. */

@@ -2,7 +2,8 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { MessageOf, VisitStatus } from '../wire/messages.ts'
-import { flow, type RoomLog } from './room-log.ts'
+import type { RoomLog } from './room-log.ts'
+import { flow } from './room-flow.ts'
 import { presenceMs } from './roster.ts'
 
 /**

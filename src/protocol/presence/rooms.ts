@@ -7,24 +7,17 @@
  * host, and only changes go out to everybody (`hosted-room.ts`, `room-readers.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
-import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { roomPlacesMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
-import type { MessageOf, Stay } from '../wire/messages.ts'
-import { refusalOf } from '../wire/refusals.ts'
-import { HostedRoom, type HostedParts, type House } from './hosted-room.ts'
-import { VisitedRoom, type RoomState } from './visited-room.ts'
+import type { Stay } from '../wire/messages.ts'
+import { VisitedRoom, type RoomState, type VisitedParts } from './visited-room.ts'
 
-export class Rooms extends Machine<HostedParts> {
+export class Rooms extends Machine<VisitedParts> {
   readonly #visited = new Map<string, VisitedRoom>()
-  readonly #hosted = new Map<string, HostedRoom>()
-  #version = 0
-  readonly #house: House = { places: new FairShare(), nextVersion: () => ++this.#version }
 
   /** Rooms that this peer visits, and rooms that it hosts. */
   get size(): number {
-    return this.#visited.size + this.#hosted.size
+    return this.#visited.size + (this.parts.member?.hosting.size ?? 0)
   }
 
   /**
@@ -44,29 +37,10 @@ export class Rooms extends Machine<HostedParts> {
     return this.#visited.get(toMapKey(room))
   }
 
-  /**
-   * Any peer hosts a room that it is asked for: the visitor's ring may be newer, or it may reach no
-   * owner.
-   */
-  visit(from: PeerId, visit: MessageOf<'visit'>): void {
-    const name = toMapKey(visit.room)
-    const known = this.#hosted.get(name)
-    if (known?.knows(from, visit) !== true) {
-      if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
-      if (!this.#house.places.hasRoom(from, roomPlacesMax))
-        return this.io.send(from, refusalOf(visit, 'overloaded'))
-    }
-    const hosted =
-      known ??
-      new HostedRoom(this.parts, this.#house, visit.room.slice(), () => this.#hosted.delete(name))
-    this.#hosted.set(name, hosted)
-    hosted.visit(from, visit)
-  }
-
   /** The ring has changed, or this peer has become reachable or unreachable. */
   review(peer?: PeerId): void {
     if (this.size === 0 || (peer !== undefined && !this.parts.routing.ring().isMember(peer))) return
-    for (const rooms of [this.#visited, this.#hosted])
-      for (const room of rooms.values()) room.review()
+    for (const room of this.#visited.values()) room.review()
+    this.parts.member?.hosting.review()
   }
 }

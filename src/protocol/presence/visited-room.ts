@@ -4,11 +4,13 @@
  *
  * When another host is better, the link moves there. The old host is told nothing, and its copy
  * fades. So each visitor is in both places for a while, and nobody blinks out. With no host at all,
- * this peer hosts the room itself, and its tabs still see each other.
+ * a member hosts the room itself, and a client has `local-echo.ts`. So its tabs still see each other.
  */
 import { Machine, Timer } from '../machine/io.ts'
 import type { Stay, VisitStatus } from '../wire/messages.ts'
+import type { Hosting } from './hosting.ts'
 import { Hosts } from './hosts.ts'
+import { LocalEcho } from './local-echo.ts'
 import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
 import { presenceMs, Roster, type Entry } from './roster.ts'
 
@@ -26,6 +28,10 @@ export interface RoomState {
   readonly status: VisitStatus
 }
 
+export interface VisitedParts extends LinkParts {
+  readonly member: { readonly hosting: Hosting } | undefined
+}
+
 interface OwnStay {
   readonly stay: Stay
   readonly changedMs: number
@@ -33,7 +39,7 @@ interface OwnStay {
   readonly changed: () => void
 }
 
-export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomState {
+export class VisitedRoom extends Machine<VisitedParts> implements LinkHolder, RoomState {
   readonly room: Uint8Array
   readonly roster: Roster = new Roster(this.io, (name, entry) => this.#changed(name, entry))
   readonly isHost = false
@@ -43,9 +49,9 @@ export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomS
   readonly #own = new Map<string, OwnStay>()
   readonly #timer = new Timer(this.io, () => this.#sweep())
   readonly #ended: () => void
-  #link: RoomLink | undefined
+  #link: RoomLink | LocalEcho | undefined
 
-  constructor(parts: LinkParts, room: Uint8Array, ended: () => void) {
+  constructor(parts: VisitedParts, room: Uint8Array, ended: () => void) {
     super(parts)
     this.room = room
     this.#hosts = new Hosts(parts, room)
@@ -72,7 +78,8 @@ export class VisitedRoom extends Machine<LinkParts> implements LinkHolder, RoomS
     const host = candidates.find(peer => this.#hosts.isReady(peer)) ?? this.parts.routing.self
     if (host === this.#link?.host) return
     this.#link?.end()
-    this.#link = new RoomLink(this.parts, this, host)
+    const hasHost = host !== this.parts.routing.self || this.parts.member !== undefined
+    this.#link = hasHost ? new RoomLink(this.parts, this, host) : new LocalEcho(this.io, this, host)
   }
 
   stays(): readonly Stay[] {

@@ -46,7 +46,7 @@ import {
 import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
 import { deltaOf } from '../../core/versions/puts.ts'
 import { withDot, mayFollow, withStampsUpTo } from '../../core/versions/coordinated-puts.ts'
-import { mergeHeld } from '../../core/versions/merging-parts.ts'
+import { mergeHeld } from '../../core/versions/held-records.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
 import type { Prng } from '../../core/prng.ts'

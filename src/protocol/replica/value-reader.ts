@@ -1,7 +1,7 @@
 /** A replica's reads of the values that have rows of their own (`value-rows.ts`). */
 import { valueReadsMax } from '../../core/limits.ts'
 import { formatDot, type Dot } from '../../core/versions/dot.ts'
-import { withoutEvent } from '../../core/versions/record-excerpts.ts'
+import { withoutEvent } from '../../core/versions/held-records.ts'
 import { isAtHand } from '../../core/versions/record-values.ts'
 import type { Sibling } from '../../core/versions/record.ts'
 import { Machine } from '../machine/io.ts'

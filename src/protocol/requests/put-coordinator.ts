@@ -13,7 +13,7 @@ import { assert } from '../../core/errors.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
-import { ask, assertQuorum, wasAsked } from '../../core/quorum-tally.ts'
+import { ask, wasAsked, type QuorumTally } from '../../core/quorum-tally.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { filtered, none, without } from '../../core/containers/short-list.ts'
@@ -36,8 +36,7 @@ import type {
   ReplicaOperations
 } from '../replica/replica-operation.ts'
 import type { RowWrite } from '../replica/row-operation.ts'
-import type { MessageOf, PutCall, PutStatus } from '../wire/messages.ts'
-import { nothingWritten } from '../wire/refusals.ts'
+import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
@@ -504,4 +503,13 @@ export function acknowledgement(
     { kind: 'send', to, lane: 'request', message: { type: 'replicated', id, status: 'ok' } },
     ...hintsStored(hintFor, key)
   ]
+}
+
+/** Call before a caller is told that its write has a quorum. */
+export function assertQuorum({ needed, acknowledged }: QuorumTally): void {
+  assert(acknowledged.length >= needed, 'a write succeeded with fewer acknowledgements than W')
+  assert(
+    acknowledged.every((peer, place) => acknowledged.indexOf(peer) === place),
+    'one peer counted twice in a quorum'
+  )
 }

@@ -39,7 +39,7 @@ import { ServerClocks } from '../membership/server-clocks.ts'
 import { ViewPolling } from '../membership/view-polling.ts'
 import type { StoredSums } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
-import type { HostedParts } from '../presence/hosted-room.ts'
+import type { VisitedParts } from '../presence/visited-room.ts'
 import { Rooms } from '../presence/rooms.ts'
 import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
@@ -121,7 +121,7 @@ export type OwnerMessage = MessageOf<
 /** The machines that run in both roles. Each names what it uses of a member. */
 type CommonParts = AbsenceParts &
   DamagedRowsParts &
-  HostedParts &
+  VisitedParts &
   MembershipParts &
   PutRequestParts &
   ReadParts
@@ -235,7 +235,7 @@ export abstract class CommonPeer implements Routing {
       case 'ping':
         return this.absence.pinged(from, message)
       case 'pong':
-        this.member?.absentees.seen(message.seen)
+        this.member?.evictions.seen(message.seen)
         return this.absence.ponged(from, message)
       case 'view-summary':
       case 'view-records':
@@ -252,7 +252,7 @@ export abstract class CommonPeer implements Routing {
           ? this.clocks.tell(from, message.askedMs)
           : this.clocks.told(from, message)
       case 'visit':
-        return this.rooms.visit(from, message)
+        return this.member?.hosting.visit(from, message)
       case 'list-changed':
         return this.followers.pushed(from, message)
       default:

@@ -6,6 +6,7 @@ import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
 import { Departure } from '../absence/departure.ts'
 import { GraveExchange } from '../absence/grave-exchange.ts'
 import { Rejoin } from '../absence/rejoin.ts'
+import { Operator } from '../access/operator.ts'
 import { Quotas } from '../access/quotas.ts'
 import { Rights } from '../access/rights.ts'
 import { AntiEntropy } from '../anti-entropy/anti-entropy.ts'
@@ -26,15 +27,18 @@ import { Transfer } from '../handoff/transfer.ts'
 import { UnsentCopies } from '../handoff/unsent-copies.ts'
 import type { Inspector } from '../inspection/inspector.ts'
 import { AdmissionControl } from '../machine/admission-control.ts'
+import type { BatchOperation } from '../machine/effect.ts'
 import { spawn } from '../machine/task.ts'
-import { Absentees } from '../membership/absentees.ts'
+import { Evictions } from '../membership/evictions.ts'
 import { ClientNews } from '../membership/client-news.ts'
 import { Gossip } from '../membership/gossip.ts'
+import { leaveMintingId } from '../membership/left-minting-id.ts'
 import { Settling } from '../membership/settling.ts'
 import { ComparisonServer } from '../partition/comparison-server.ts'
 import { Comparisons } from '../partition/comparison.ts'
 import { KeyIndex } from '../partition/key-index.ts'
 import { partitionOfKey } from '../partition/routing.ts'
+import { Hosting } from '../presence/hosting.ts'
 import { EpochLease } from '../replica/epoch-lease.ts'
 import { Graves } from '../replica/graves.ts'
 import { ReapedKeys } from '../replica/reaped-keys.ts'
@@ -62,12 +66,14 @@ export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
   readonly quotas: Quotas = new Quotas(this)
   readonly rights: Rights = new Rights(this)
+  readonly operator: Operator = new Operator(this)
+  readonly hosting: Hosting = new Hosting(this)
   readonly readRepair: ReadRepair = new ReadRepair(this)
   readonly unsent: UnsentCopies = new UnsentCopies(this)
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
   readonly gossip: Gossip
-  readonly absentees: Absentees
+  readonly evictions: Evictions
   readonly settling: Settling
   readonly index: KeyIndex
   readonly comparisons: Comparisons
@@ -107,7 +113,7 @@ export class MemberPeer extends CommonPeer {
     super(options)
     const { own } = options
     this.gossip = new Gossip(this, options)
-    this.absentees = new Absentees(this, options.evictAfterMs)
+    this.evictions = new Evictions(this, options)
     this.settling = new Settling(this, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
     this.comparisons = new Comparisons(this)
@@ -237,6 +243,15 @@ export class MemberPeer extends CommonPeer {
     if (this.hints.hasNews) this.hints.pump()
     this.completion.answerQueries()
     this.departure.check()
+  }
+
+  /** The last write of a run: it lets the next one mint its dots under the same id. */
+  mintingIdRow(startedWallMs: number): BatchOperation {
+    const { operations, membership } = this
+    return leaveMintingId(
+      { mintingId: operations.mintingId, member: membership.record },
+      startedWallMs
+    )
   }
 
   // Events of one machine that concern others.

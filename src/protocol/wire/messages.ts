@@ -892,3 +892,15 @@ function isCover(covers: Uint8Array): boolean {
     (count >= 8 || spare === 0)
   )
 }
+
+/** The result of a put that wrote nothing. */
+export const nothingWritten = {
+  dot: undefined,
+  stamp: 0,
+  wallTime: 0,
+  acknowledged: [],
+  hinted: [],
+  siblings: 0,
+  n: 0,
+  reason: undefined
+} as const

@@ -1,17 +1,6 @@
 /** The reply to a request that is not served. */
-import type { Message, MessageOf, ReplicaStatus } from './messages.ts'
+import { type Message, type MessageOf, type ReplicaStatus, nothingWritten } from './messages.ts'
 
-/** The result of a put that wrote nothing. */
-export const nothingWritten = {
-  dot: undefined,
-  stamp: 0,
-  wallTime: 0,
-  acknowledged: [],
-  hinted: [],
-  siblings: 0,
-  n: 0,
-  reason: undefined
-} as const
 export const nothingInspected = {
   keys: [],
   last: new Uint8Array() as Uint8Array,

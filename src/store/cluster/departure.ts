@@ -6,6 +6,7 @@ import { StoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { otherMembers } from '../../protocol/partition/routing.ts'
 import type { Run } from '../engine/run.ts'
+import { untilAborted } from '../runtime/wait.ts'
 
 export interface Departure {
   /**
@@ -64,17 +65,7 @@ export function depart(
 }
 
 async function unlessAborted(left: Promise<void>, signal: AbortSignal): Promise<void> {
-  const over = new AbortController()
-  const aborted = new Promise<never>((_resolve, reject) => {
-    const message =
-      'The wait was interrupted; the peer goes on giving its copies away while it runs.'
-    const onAbort = (): void =>
-      reject(new StoreError('ERR_ABORTED', message, { cause: signal.reason }))
-    signal.addEventListener('abort', onAbort, { once: true, signal: over.signal })
-  })
-  try {
-    await Promise.race([left, aborted])
-  } finally {
-    over.abort()
-  }
+  if ((await untilAborted([signal], () => left.then(() => true))) === true) return
+  const message = 'The wait was interrupted; the peer goes on giving its copies away while it runs.'
+  throw new StoreError('ERR_ABORTED', message, { cause: signal.reason })
 }

@@ -7,11 +7,11 @@ import type { MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { Run } from '../engine/run.ts'
+import type { MemberRun } from '../engine/run.ts'
 import type { EvictResult } from '../api/members.ts'
 
 export async function evict(
-  { calls, driver, ringPeer }: Run,
+  { calls, driver, ringPeer }: MemberRun,
   name: string,
   isForced: boolean,
   signal: AbortSignal | undefined
@@ -24,7 +24,7 @@ export async function evict(
     (call, failed) =>
       driver.begin(
         () =>
-          ringPeer.membership.evict(peerId, () =>
+          ringPeer.evictions.evict(peerId, () =>
             ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
           ),
         failed

@@ -3,20 +3,20 @@ import { StoreError } from '../../core/errors.ts'
 import { isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { cutoffsMax, revocationsMax } from '../../core/limits.ts'
 import { memberNamed } from '../../core/members/member-name.ts'
-import type { Run } from '../engine/run.ts'
+import type { MemberRun } from '../engine/run.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../api/access.ts'
 
 const replaceSecret =
   'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
 
 export async function revoke(
-  run: Run,
+  run: MemberRun,
   name: string,
   onlyClient: boolean,
   signal: AbortSignal | undefined
 ): Promise<RevokeResult> {
   const { ringPeer, options, clock } = run
-  const { revocations } = ringPeer
+  const { revocations, operator } = ringPeer
   if (ringPeer.gate.isOpen)
     throw new StoreError(
       'ERR_SECRET_REQUIRED',
@@ -34,25 +34,29 @@ export async function revoke(
       { details: { peerId } }
     )
   const changed = !revocations.has(peerId)
-  if (changed && ringPeer.view.get(peerId) === undefined && !revocations.hasRoom(clock.wallMs()))
+  if (
+    changed &&
+    ringPeer.view.get(peerId) === undefined &&
+    !operator.hasRoomToRevoke(clock.wallMs())
+  )
     throw new StoreError(
       'ERR_MEMBERS_FULL',
       `${revocationsMax} revocations are in force. Stop issuing tickets to this peer, and let its last one expire.`
     )
   const confirmed = await published(run, signal, done =>
-    revocations.revoke(peerId, options.timeoutMs, done)
+    operator.revoke(peerId, options.timeoutMs, done)
   )
   return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
 }
 
 export async function expireTickets(
-  run: Run,
+  run: MemberRun,
   name: string,
   lifetimeMs: number,
   signal: AbortSignal | undefined
 ): Promise<ExpireTicketsResult> {
   const { ringPeer, options } = run
-  const { cutoffs } = ringPeer
+  const { operator } = ringPeer
   if (options.authorities.length === 0)
     throw new StoreError(
       'ERR_CONFIG',
@@ -61,20 +65,20 @@ export async function expireTickets(
   if (!isKeyId(name))
     throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
   const peerId = name as PeerId
-  if (!cutoffs.hasRoomFor(peerId))
+  if (!operator.hasRoomToCutOff(peerId))
     throw new StoreError(
       'ERR_MEMBERS_FULL',
       `The tickets of ${cutoffsMax} clients were ended lately, and no more can be remembered. Pass lifetimeMs, so that they are forgotten sooner.`
     )
   const confirmed = await published(run, signal, done =>
-    cutoffs.publish(peerId, lifetimeMs, options.timeoutMs, done)
+    operator.cutOff(peerId, lifetimeMs, options.timeoutMs, done)
   )
   return { peerId, confirmed, warnings: [] }
 }
 
 /** Publishes a note in a step of the protocol. Resolves to true once another member has it. */
 async function published(
-  { ringPeer, calls, driver }: Run,
+  { ringPeer, calls, driver }: MemberRun,
   signal: AbortSignal | undefined,
   publish: (done: (isConfirmed: boolean) => void) => void
 ): Promise<boolean> {

@@ -1,5 +1,4 @@
 /** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
-import { compareBytes } from '../../core/bytes/bytes.ts'
 import { backgroundRecordsPerSecondMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Ring } from '../../core/ring/ring.ts'
@@ -11,7 +10,6 @@ import {
   type StoredRecord
 } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
-import { decodeRow, keyOfRow, rowKey } from '../../protocol/machine/storage-layout.ts'
 import { partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { MemberInfo } from '../api/members.ts'
 import type { HintInfo, KeyInfo, PeerStatus } from '../api/status.ts'
@@ -22,8 +20,8 @@ import type { PlanParts } from './change-plan.ts'
 import { joinFailures, links } from './links.ts'
 import { memberInfo, memberOf, misconductOf, peerState } from './peer-view.ts'
 import { ringInfo } from './ring-view.ts'
-import { listedRows } from '../disk/earlier-releases/listed-rows.ts'
 import type { CheckedListing } from '../input/call-input.ts'
+import type { storedCopies } from './stored-copies.ts'
 
 /** The writes in a device's outbox that it has accepted, and that no owner has yet. */
 export interface Unsent {
@@ -124,39 +122,19 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanParts {
 export async function* keysOf(
   run: Run,
   unsent: Unsent,
-  listing: CheckedListing
+  listing: CheckedListing,
+  ofReplica: typeof storedCopies | undefined
 ): AsyncGenerator<KeyInfo, void, undefined> {
   let left = listing.limit ?? Number.POSITIVE_INFINITY
-  for await (const [key, stored] of storedCopies(run, listing, unsent.keysIn(listing))) {
+  const others = unsent.keysIn(listing)
+  const copies = ofReplica?.(run, listing, others) ?? others.map(key => [key, emptyRecord] as const)
+  for await (const [key, stored] of copies) {
     const record = unsent.onTop(key, stored)
     // A write may have been sent since the listing began.
     if (record === emptyRecord) continue
     yield keyInfo(run, key, record)
     if (--left === 0) return
   }
-}
-
-/** The replica's copies, and in their places the `others`, with empty records where it has none. */
-async function* storedCopies(
-  run: Run,
-  { prefix, after }: CheckedListing,
-  others: readonly Uint8Array[]
-): AsyncGenerator<readonly [Uint8Array, StoredRecord], void, undefined> {
-  const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }) }
-  let next = 0
-  for await (const row of listedRows(run.storage, range, damaged =>
-    run.protocol.damaged(damaged)
-  )) {
-    const key = keyOfRow(row.key)
-    for (
-      let other = others[next];
-      other !== undefined && compareBytes(other, key) <= 0;
-      other = others[++next]
-    )
-      if (compareBytes(other, key) < 0) yield [other, emptyRecord]
-    yield [key, decodeRow(row.value).record]
-  }
-  for (const other of others.slice(next)) yield [other, emptyRecord]
 }
 
 function keyInfo({ ringPeer }: Run, key: Uint8Array, record: StoredRecord): KeyInfo {

@@ -2,15 +2,13 @@
  * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
  * so no restore can reuse an identity or a counter.
  */
-import { equalBytes } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax } from '../../core/limits.ts'
 import { nextStamp } from '../../core/versions/causal-context.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { recordBytesGuess } from '../../core/versions/record-writing.ts'
 import { emptyRecord, type StoredRecord, type WholeRecord } from '../../core/versions/record.ts'
-import { decodeRow, keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
+import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
 import { intactRows } from '../disk/intact-rows.ts'
 import { decodeKept } from '../local/kept-rows.ts'
@@ -18,7 +16,6 @@ import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
 import type { Run } from '../engine/run.ts'
 import { pause } from '../runtime/wait.ts'
 import type { KeptCopies } from '../local/kept-copies.ts'
-import { mayBeUnsent } from '../local/unsent.ts'
 import { backupDot } from '../../core/versions/client-dots.ts'
 import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
@@ -26,10 +23,14 @@ import type { Storage, StorageRow } from '../../ports/storage.ts'
 import { revocationKey, revocationRow } from '../../protocol/access/revocations.ts'
 import { gravesIn } from '../../protocol/replica/grave-rows.ts'
 
+/** See `replica-backup.ts`. A client has no replica. */
+type OfReplica = (run: Run) => AsyncIterable<BackupEntry>
+
 export async function* exportBackup(
   run: Run,
   kept: KeptCopies,
-  outbox: Outbox
+  outbox: Outbox,
+  ofReplica: OfReplica | undefined
 ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
@@ -46,7 +47,7 @@ export async function* exportBackup(
   yield* stateBlocks(run.storage, writer)
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
-  for await (const entry of entriesOf(run, kept, outbox)) {
+  for await (const entry of entriesOf(run, kept, outbox, ofReplica)) {
     copiesDone += copiesIn([entry])
     bytes += recordBytesGuess(entry.record)
     if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
@@ -65,17 +66,16 @@ export async function* exportBackup(
   yield writer.block([])
 }
 
-/** A damaged replica fails the export: a backup must not lack a key in silence. */
-async function* entriesOf(run: Run, kept: KeptCopies, outbox: Outbox): AsyncGenerator<BackupEntry> {
-  const { storage, protocol } = run
-  const damaged = (key: Uint8Array): never => {
-    protocol.damaged(key)
-    throw damagedCopy()
-  }
+async function* entriesOf(
+  run: Run,
+  kept: KeptCopies,
+  outbox: Outbox,
+  ofReplica: OfReplica | undefined
+): AsyncGenerator<BackupEntry> {
+  const { storage } = run
   // The outbox goes first, so a write that is delivered meanwhile is not missed.
   yield* unsentEntries(run, outbox)
-  for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
-    yield* replicaEntries(run, keyOfRow(key), value)
+  yield* ofReplica?.(run) ?? []
   await kept.written()
   for await (const { key, value } of intactRows(
     storage,
@@ -118,22 +118,8 @@ function recordOf({ protocol }: Run, entry: OutboxEntry): WholeRecord {
   })
 }
 
-/** A large value may be superseded before it is read. Then the newer copy follows. */
-async function* replicaEntries(
-  run: Run,
-  key: Uint8Array,
-  row: Uint8Array
-): AsyncGenerator<BackupEntry> {
-  if (yield* partsOf(run, key, decodeRow(row).record, mayBeUnsent(run, key) ? 'unsent' : 'replica'))
-    return
-  const [newer] = await run.storage.read([rowKey(key)])
-  if (newer === undefined) return
-  if (equalBytes(newer, row)) throw damagedCopy()
-  yield* replicaEntries(run, key, newer)
-}
-
 /** Returns false if a value is no longer stored. */
-async function* partsOf(
+export async function* partsOf(
   { protocol, storage }: Run,
   key: Uint8Array,
   copy: StoredRecord,
@@ -156,13 +142,6 @@ async function* partsOf(
     }
   }
   return true
-}
-
-function damagedCopy(): StoreError {
-  return new StoreError(
-    'ERR_RECORD_CORRUPT',
-    'A stored copy is damaged. Export again once the other owners have repaired it.'
-  )
 }
 
 /**

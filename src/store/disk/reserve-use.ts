@@ -9,12 +9,9 @@ import type { StorageOperation } from '../../ports/storage.ts'
 import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
 import { actionsName, doneWorkPrefixes } from '../../support/action-keys.ts'
 import { isHistory } from '../../support/history-names.ts'
-import {
-  accountRemovalMark,
-  isKeyOfRights,
-  removalMark,
-  signUpMark
-} from '../../support/removal-keys.ts'
+import { accountRemovalMark, removalMark, signUpMark } from '../../support/removal-keys.ts'
+import { isKeyOfRights } from '../../support/rights-keys.ts'
+import { withShare } from './reserve-share.ts'
 
 type Put = Extract<StorageOperation, { type: 'put' }>
 
@@ -36,9 +33,7 @@ const shares = {
 }
 
 export function withReserve(batch: readonly StorageOperation[]): readonly StorageOperation[] {
-  const reserveShare = shareOf(batch.filter(each => each.type === 'put'))
-  if (reserveShare === 0) return batch
-  return batch.map(each => (each.type === 'put' ? { ...each, reserveShare } : each))
+  return withShare(batch, shareOf(batch.filter(each => each.type === 'put')))
 }
 
 function shareOf(puts: readonly Put[]): number {

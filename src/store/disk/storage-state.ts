@@ -35,7 +35,7 @@ import { joinKey } from './remembered-join.ts'
 import { replicaIdKey } from '../../protocol/membership/membership.ts'
 import { mintingIdKey } from '../../protocol/membership/minting-id.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
-import { withReserve } from './reserve-use.ts'
+import { withShare } from './reserve-share.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums, type LoadDerivedRows } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
@@ -180,7 +180,7 @@ async function writeAtStart(
   rows: readonly StorageOperation[],
   isNew: boolean
 ): Promise<void> {
-  if (rows.length > 0) await storage.write(isNew ? rows : withReserve(rows))
+  if (rows.length > 0) await storage.write(isNew ? rows : withShare(rows))
 }
 
 /**

@@ -11,14 +11,13 @@ import { prng } from '../../core/prng.ts'
 import { gravesBytesMaxDefault, membersMax, partBytesMaxDefault } from '../../core/limits.ts'
 import type { Identity } from '../../ports/identity.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
-import { mintingIdOf } from '../../protocol/membership/minting-id.ts'
+import type * as Minting from '../../protocol/membership/left-minting-id.ts'
 import { startOfRun } from '../../protocol/membership/start-of-run.ts'
 import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Inspection, Platform } from '../runtime/platform.ts'
-import { isKeyOfRights } from '../../support/removal-keys.ts'
 import { utf8 } from '../../support/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
@@ -27,10 +26,21 @@ import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf } from './connectivity.ts'
 
-type Role = new (options: RingPeerOptions) => RingPeer
+interface PeerCode {
+  readonly platform: Platform
+  readonly Role: new (options: RingPeerOptions) => RingPeer
+  /** A client has no keys in a replica, and mints no dots. */
+  readonly isKeyOfRights?: (key: Uint8Array) => boolean
+  readonly mintingIdOf?: typeof Minting.mintingIdOf
+}
 
 export function createRingPeer(
-  { platform, Role }: { readonly platform: Platform; readonly Role: Role },
+  {
+    platform,
+    Role,
+    isKeyOfRights = () => false,
+    mintingIdOf = (_row, _last, _wallMs, fresh) => fresh
+  }: PeerCode,
   options: CheckedPeerOptions,
   configuration: ClusterConfiguration,
   state: StorageState,

@@ -18,7 +18,7 @@ export async function restoreRevocations(
   signal: AbortSignal | undefined
 ): Promise<void> {
   if (revocations.length === 0) return
-  const refused = await finished(run, run.ringPeer.revocations.restore(revocations), signal)
+  const refused = await finished(run, run.ringPeer.operator.restoreRevocations(revocations), signal)
   const message =
     'The backup has revocations that were signed under another key or secret. ' +
     'They are left out: repeat those that still matter.'

@@ -32,7 +32,7 @@ import type { Instant } from '../../protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../../protocol/wire/messages.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
-import { withReserve } from '../disk/reserve-use.ts'
+import type { withReserve } from '../disk/reserve-use.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
 import { reasonOf } from '../../support/text.ts'
 
@@ -45,6 +45,7 @@ export interface DriverParts {
   /** Answers a caller. */
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
+  readonly withReserve: typeof withReserve
   /** Resolves when the replica may drop the copy. */
   keep(drop: Drop): Promise<void>
   /** Reports an internal error. Must not throw. */
@@ -306,7 +307,7 @@ export class Driver {
     }
     this.writes.begun += 1
     this.#callStorage(
-      storage => storage.write(withReserve(batch)),
+      storage => storage.write(this.#parts.withReserve(batch)),
       () => this.#writeEnded(written),
       error => this.#writeEnded(this.#failure(error, fail))
     )

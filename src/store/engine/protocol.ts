@@ -9,7 +9,7 @@ import { partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
-import { leaveMintingId, takeMintingId } from '../../protocol/membership/minting-id.ts'
+import { takeMintingId } from '../../protocol/membership/minting-id.ts'
 import { turnsSince } from '../../protocol/wire/versions.ts'
 import { mayMissWrites, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
 import type { Watched } from '../../protocol/requests/watched.ts'
@@ -295,11 +295,6 @@ export class Protocol {
 
   /** The last write of a run: it lets the next one mint its dots under the same id. */
   mintingIdRow(): StorageOperation {
-    const { member } = this.#peer
-    if (member === undefined) return takeMintingId
-    return leaveMintingId(
-      { mintingId: member.operations.mintingId, member: this.#peer.membership.record },
-      this.#startedWallMs
-    )
+    return this.#peer.member?.mintingIdRow(this.#startedWallMs) ?? takeMintingId
   }
 }

@@ -4,7 +4,7 @@
  * `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { isInCharge, otherMembers, ownersOf } from '../../protocol/partition/routing.ts'
+import { isInCharge, otherMembers } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
@@ -39,19 +39,8 @@ export function* hintedCopies(
   scope: (name: string) => boolean
 ): Generator<readonly [Uint8Array, SyncState]> {
   if (options.durable || ringPeer.member === undefined) return
-  for (const server of serversOf(ringPeer)) {
-    for (const [name, { key }] of ringPeer.hints.targets.get(server)?.hints ?? []) {
-      if (!scope(name)) continue
-      const owners = ownersOf(ringPeer, key).filter(owner => ringPeer.isDurable(owner))
-      if (owners.every(owner => ringPeer.hints.find(owner, key) !== undefined))
-        yield [
-          key,
-          owners.some(owner => ringPeer.isReachable(owner))
-            ? 'saved here'
-            : 'waiting for the network'
-        ]
-    }
-  }
+  for (const [key, isReached] of ringPeer.unsent.hinted(serversOf(ringPeer), scope))
+    yield [key, isReached ? 'saved here' : 'waiting for the network']
 }
 
 function serversOf(ringPeer: RingPeer): readonly PeerId[] {

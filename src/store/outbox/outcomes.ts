@@ -4,7 +4,7 @@
 import type { RequestId } from '../../core/identifiers.ts'
 import { hybridTime } from '../../core/versions/hybrid-clock.ts'
 import type { PutOutcome } from '../../protocol/machine/effect.ts'
-import { nothingWritten } from '../../protocol/wire/refusals.ts'
+import { nothingWritten } from '../../protocol/wire/messages.ts'
 import type { Run } from '../engine/run.ts'
 import { hasServers } from '../engine/servers.ts'
 import type { Entries } from './entries.ts'

@@ -11,10 +11,22 @@ import type { Platform } from '../runtime/platform.ts'
 import { helloSeal } from '../engine/hello-seal.ts'
 import { derivedRowsOf } from '../disk/derived-rows.ts'
 import { ReplicaUpkeep } from './replica-upkeep.ts'
+import { withReserve } from '../disk/reserve-use.ts'
+import { isKeyOfRights } from '../../support/rights-keys.ts'
+import { mintingIdOf } from '../../protocol/membership/left-minting-id.ts'
+import { replicaBackup } from '../device/replica-backup.ts'
+import { storedCopies } from '../cluster/stored-copies.ts'
+import { chunksFrom } from './backup-chunks.ts'
 
 export const memberCode = {
   MemberPeer,
   memberRole,
+  chunksFrom,
+  storedCopies,
+  replicaBackup,
+  mintingIdOf,
+  isKeyOfRights,
+  withReserve,
   ReplicaUpkeep,
   derivedRowsOf,
   helloSeal,

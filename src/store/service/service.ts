@@ -9,7 +9,7 @@ import { keysOf } from '../cluster/status.ts'
 import { exportBackup } from '../device/export.ts'
 import type { PartCount, PartsQuestion } from '../device/tab-parts.ts'
 import { rememberedJoin, remembersJoin } from '../disk/remembered-join.ts'
-import { isMemberRun, type Run } from '../engine/run.ts'
+import { isMemberRun, type MemberRun, type Run } from '../engine/run.ts'
 import type {
   CheckedChanges,
   CheckedForgetting,
@@ -26,7 +26,6 @@ import type { SiblingInfo } from '../api/requests.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../requests/batch.ts'
 import type { Patience } from '../requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
-import { untilAborted } from '../runtime/wait.ts'
 import { OfflineLists } from '../watch/offline-lists.ts'
 import type { OfflineNews, RangePatch } from '../watch/patches.ts'
 import { Watches } from '../watch/watches.ts'
@@ -145,7 +144,7 @@ export function serviceOf(peer: Lifecycle) {
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
       serveVisit(peer, room, back, signal),
     async *keys(_caller: Caller, listing: CheckedListing) {
-      yield* keysOf(running(), peer.outbox.offlineKeys, listing)
+      yield* keysOf(running(), peer.outbox.offlineKeys, listing, peer.memberCode?.storedCopies)
     },
     listen: (caller: AskedCaller, name: string) =>
       notifying(caller, tell => {
@@ -171,7 +170,12 @@ export function serviceOf(peer: Lifecycle) {
     },
     async *export(_caller: Caller) {
       const mustRun = peer.thisRun()
-      for await (const chunk of exportBackup(peer.run, peer.kept, peer.outbox)) {
+      for await (const chunk of exportBackup(
+        peer.run,
+        peer.kept,
+        peer.outbox,
+        peer.memberCode?.replicaBackup
+      )) {
         mustRun()
         yield chunk
       }
@@ -186,10 +190,15 @@ export function serviceOf(peer: Lifecycle) {
           'ERR_FORBIDDEN',
           'A client cannot import. Give the backup to a server, with `dynamesh restore`.'
         )
-      return memberCode.importBackup(run, peer.requests, chunksFrom(peer, caller), {
-        stale,
-        signal: caller.signal
-      })
+      return memberCode.importBackup(
+        run,
+        peer.requests,
+        memberCode.chunksFrom(peer, caller.signal, caller.back),
+        {
+          stale,
+          signal: caller.signal
+        }
+      )
     },
     offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
       peer.persistence.offered(back, signal),
@@ -201,9 +210,11 @@ export function serviceOf(peer: Lifecycle) {
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
-      asOperator(peer, 'revoke').revoke(peer.run, name, onlyClient, signal),
+      asOperator(peer, 'revoke', (code, run) => code.revoke(run, name, onlyClient, signal)),
     expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>
-      asOperator(peer, 'expireTickets').expireTickets(peer.run, peerId, lifetimeMs, signal),
+      asOperator(peer, 'expireTickets', (code, run) =>
+        code.expireTickets(run, peerId, lifetimeMs, signal)
+      ),
     renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
     offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
       during(
@@ -212,16 +223,21 @@ export function serviceOf(peer: Lifecycle) {
       ),
     tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
-      asOperator(peer, 'evict').evict(peer.run, name, isForced, signal),
+      asOperator(peer, 'evict', (code, run) => code.evict(run, name, isForced, signal)),
     leave: ({ signal }: Caller) => peer.leave(signal)
   }
 }
 
 /** @throws `ERR_FORBIDDEN` unless this peer may make that call of an operator */
-function asOperator(peer: Lifecycle, call: string): MemberCode {
+function asOperator<Result>(
+  peer: Lifecycle,
+  call: string,
+  work: (code: MemberCode, run: MemberRun) => Result
+): Result {
   peer.mustRun()
   const { memberCode, run } = peer
-  if (memberCode !== undefined && run.protocol.isOperator) return memberCode
+  if (memberCode !== undefined && isMemberRun(run) && run.protocol.isOperator)
+    return work(memberCode, run)
   throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
 }
 
@@ -235,24 +251,6 @@ function join(
   connectivity.join(usable)
   if (remembersJoin(options))
     void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
-}
-
-/**
- * The chunks of a caller's backup. Its source may stall for ever, so the wait for each ends when
- * the caller aborts or the peer stops.
- */
-async function* chunksFrom(
-  peer: Lifecycle,
-  { signal, back }: AskedCaller<void, Uint8Array | undefined>
-): AsyncGenerator<Uint8Array> {
-  for (;;) {
-    const chunk = await untilAborted([signal, peer.stopped], back)
-    if (signal?.aborted === true)
-      throw new StoreError('ERR_ABORTED', 'The import was aborted.', { cause: signal.reason })
-    peer.mustRun()
-    if (chunk === undefined) return
-    yield chunk
-  }
 }
 
 /** Passes on notifications until the caller aborts. */

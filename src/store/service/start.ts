@@ -49,6 +49,7 @@ import { within } from '../runtime/wait.ts'
 import { describer } from '../cluster/status.ts'
 import { DirectLink } from './direct-link.ts'
 import type { ReplicaUpkeep } from './replica-upkeep.ts'
+import { withShare } from '../disk/reserve-share.ts'
 
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
@@ -212,6 +213,9 @@ interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
   readonly advanced: Occasion['advanced']
 }
 
+/** What stands in for a member's code. A client has no copies, and its cluster has no secret. */
+const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal, withReserve: withShare }
+
 async function startOn(
   platform: PeerPlatform,
   given: CheckedPeerOptions,
@@ -255,8 +259,10 @@ async function startOn(
     ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
     : given
   const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
+  const role =
+    memberCode === undefined ? clientCode : { ...memberCode, Role: memberCode.MemberPeer }
   const ringPeer = createRingPeer(
-    { platform, Role: memberCode?.MemberPeer ?? ClientPeer },
+    { platform, ...role },
     options,
     configuration,
     state,
@@ -298,6 +304,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
+    withReserve: role.withReserve,
     keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
     threw,
     broke: error => {
@@ -353,7 +360,7 @@ async function startOn(
     }
   })
   try {
-    await network.start(handlers(parts, configuration, helloSealOf(memberCode, issuers, random)))
+    await network.start(handlers(parts, configuration, role.helloSeal(issuers, random)))
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
@@ -404,14 +411,6 @@ async function memberCodeIfNeeded(
   isClient: boolean
 ): Promise<MemberCode | undefined> {
   return isClient && !(await hasCopies(storage, state)) ? undefined : platform.loadMemberCode()
-}
-
-/** A cluster with clients has an authority, and so no secret. */
-function helloSealOf(
-  memberCode: MemberCode | undefined,
-  ...input: Parameters<MemberCode['helloSeal']>
-): HelloSeal {
-  return memberCode?.helloSeal(...input) ?? noSeal
 }
 
 async function addressesToJoin(

@@ -98,9 +98,9 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'revocations-not-restored',
     breaks: 'a rebuilt cluster lets revoked peers in',
-    file: 'protocol/access/revocations.ts',
-    find: 'this.#list.take(valid, written)',
-    replace: 'this.#list.take(valid.slice(0, 0), written)',
+    file: 'protocol/access/operator.ts',
+    find: 'this.#revocations.list.take(valid, written)',
+    replace: 'this.#revocations.list.take(valid.slice(0, 0), written)',
     foundBy: rebuilt
   }
 ]

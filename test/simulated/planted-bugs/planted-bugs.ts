@@ -963,7 +963,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'never-evicted',
     breaks: 'a tab that is gone for good keeps its place in the ring',
-    file: 'protocol/membership/absentees.ts',
+    file: 'protocol/membership/evictions.ts',
     find: 'leftMs <= 0 &&',
     replace: 'leftMs === Number.MIN_SAFE_INTEGER &&'
   },

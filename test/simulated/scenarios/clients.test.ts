@@ -6,6 +6,7 @@ import type { Peer } from '../../../src/store/api/peer.ts'
 import { record, text } from '../../../src/store/collections/data-types/data-types.ts'
 import { runOf } from '../../../src/store/service/direct-link.ts'
 import { guardedCluster, own, type Terms } from './authority.ts'
+import { enter, names } from './rooms.ts'
 import { ada, ben, cutOff, cyd, hintsLeft } from '../../setup/cast.ts'
 
 function unreachable(): never {
@@ -84,6 +85,32 @@ test('clients with a grant for a room see each other there', async () => {
   }
   await cluster.run(6000)
   expect(rooms.map(room => room.snapshot().length)).toEqual([2, 2])
+})
+
+test('the tabs of a client without a server see each other come and go, and all when it is back', async () => {
+  const cluster = await guardedCluster()
+  const client = await cluster.client(own(':presence:hall'))
+  const [far, first] = [await enter(cluster, ada, 'A'), await enter(cluster, client, 'B')]
+  const seenAfter = (ms: number) => cluster.run(ms).then(() => names(first))
+  expect(await seenAfter(1000)).toBe('A,B')
+  cluster.partition([ada, ben, cyd], [client])
+  expect(await seenAfter(30_000)).toBe('B')
+  const second = await enter(cluster, client, 'C')
+  expect(await seenAfter(200)).toBe('B,C')
+  const changes = first.seen.length
+  await cluster.run(20_000)
+  expect(first.seen).toHaveLength(changes)
+  second.leave()
+  expect(await seenAfter(200)).toBe('B')
+  // This tab shows itself once, and then freezes.
+  const bytes = (words: string) => new TextEncoder().encode(words)
+  const stay = { id: '0'.repeat(16), version: 1, said: bytes('["D"]') }
+  await cluster.ask(client, async peer =>
+    runOf(peer).protocol.showVisitor(bytes('hall'), stay, () => undefined)
+  )
+  expect([await seenAfter(200), await seenAfter(9000)]).toEqual(['B,D', 'B'])
+  cluster.heal()
+  expect([await seenAfter(30_000), names(far)]).toEqual(['A,B', 'A,B'])
 })
 
 test('a server names the members in its hello only to a new client that it has let in', async () => {

@@ -1,3 +1,4 @@
+import { Operator } from '../../../src/protocol/access/operator.ts'
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/core/identifiers.ts'
 import { clientTicketMsMax } from '../../../src/core/limits.ts'
@@ -123,16 +124,26 @@ test('a full list makes room once its oldest revocation of a client has outlived
     verifier: simulatedVerifier,
     revocationsMax: 3
   })
+  const { io, self, gate, membership, cutoffs } = peer
+  const operator = new Operator({
+    io,
+    self,
+    gate,
+    membership,
+    cutoffs,
+    member: peer,
+    revocations: list
+  })
   const revoked = [ben, idOf('c'), idOf('b'), idOf('a')]
   for (const [index, name] of revoked.entries()) {
     peer.io.begin({ ...peer.io.now, wallMs: 10 + index })
-    list.revoke(name, 1, () => undefined)
+    operator.revoke(name, 1, () => undefined)
   }
   expect(revoked.map(name => list.has(name))).toEqual([true, false, true, true])
-  expect([list.hasRoom(clientTicketMsMax), list.hasRoom(clientTicketMsMax + 100_000)]).toEqual([
-    false,
-    true
-  ])
+  expect([
+    operator.hasRoomToRevoke(clientTicketMsMax),
+    operator.hasRoomToRevoke(clientTicketMsMax + 100_000)
+  ]).toEqual([false, true])
 })
 
 test('with a secret any member revokes, and is told to replace the secret; an open cluster refuses', async () => {

@@ -7,7 +7,7 @@ import { siblingsAlone } from '../../../src/core/versions/record-values.ts'
 import { lieKinds, simulate, simulateCluster } from '../../../src/entry/simulation.ts'
 import { Io } from '../../../src/protocol/machine/io.ts'
 import { Witness } from '../../../src/protocol/machine/witness.ts'
-import { nothingWritten } from '../../../src/protocol/wire/refusals.ts'
+import { nothingWritten } from '../../../src/protocol/wire/messages.ts'
 import { peerName } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { LieScene, repairMs } from '../../../src/simulation/lies/lie-scene.ts'
 

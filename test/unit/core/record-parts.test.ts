@@ -10,7 +10,7 @@ import {
 } from '../../../src/core/versions/record.ts'
 import { recordHash } from '../../../src/core/versions/record-hash.ts'
 import { missingParts } from '../../../src/core/versions/record-parts.ts'
-import { mergeHeld } from '../../../src/core/versions/merging-parts.ts'
+import { mergeHeld } from '../../../src/core/versions/held-records.ts'
 import { isWhole } from '../../../src/core/versions/record-values.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, type Operation } from './causal-history-model.ts'

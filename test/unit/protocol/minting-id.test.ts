@@ -5,7 +5,7 @@ import {
   leaveMintingId,
   mintingIdOf,
   type MintingRun
-} from '../../../src/protocol/membership/minting-id.ts'
+} from '../../../src/protocol/membership/left-minting-id.ts'
 
 const left = '0123456789abcdef' as ReplicaId
 const fresh = 'fedcba9876543210' as ReplicaId

@@ -9,7 +9,6 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { IceServer, Obstacle } from '../../../ports/network.ts'
 import { parseAddress, whyUnsupported, type ParsedAddress } from '../addresses.ts'
 import { PeerListError, type PeerList } from './peer-list.ts'
-import { usesTurn } from './turn-use.ts'
 import type { TransportSet } from '../transport-set.ts'
 
 /** How long the result of probing this device's network is used. */
@@ -103,7 +102,7 @@ export class Obstacles {
   /** A better connection to the peer is in use now. */
   async connected(peer: string, connection: Connection): Promise<void> {
     this.#known.take(peer)
-    if ((await usesTurn(connection)) && connection.status === 'open')
+    if ((await this.#options.transports.usesTurn(connection)) && connection.status === 'open')
       this.#known.set(peer, {
         reason: 'turn',
         message: 'WebRTC found no direct path, and uses a TURN server.'

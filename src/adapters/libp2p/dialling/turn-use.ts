@@ -1,6 +1,7 @@
 /** Which path a WebRTC connection has taken. */
 import type { Connection } from '@libp2p/interface'
-import { optionalPart, optionalParts } from '../patches/private-parts.ts'
+import { optionalPart } from '../patches/private-parts.ts'
+import { optionalMemberParts } from '../patches/member-parts.ts'
 
 /** The fields of WebRTC's statistics that name the path in use. */
 interface PathStats {
@@ -15,11 +16,11 @@ interface PathStats {
 /** True when either end of a WebRTC connection sends through a TURN server. */
 export async function usesTurn(connection: Connection): Promise<boolean> {
   const carrier = optionalPart<{ readonly maConn: unknown }>(
-    optionalParts.connection,
+    optionalMemberParts.connection,
     connection
   )?.maConn
   const webRtc = optionalPart<{ readonly peerConnection: RTCPeerConnection }>(
-    optionalParts.webRtcConnection,
+    optionalMemberParts.webRtcConnection,
     carrier
   )
   const report = await webRtc?.peerConnection.getStats().catch(() => undefined)

@@ -1,11 +1,10 @@
 /**
  * Noise with one socket write per message. libp2p writes the length and the ciphertext separately,
  * which under load costs more than the encryption. It is also spared an exception for each chunk
- * that arrives, and a copy of each large message.
+ * that arrives.
  */
 import type { ConnectionEncrypter } from '@libp2p/interface'
 import { noise, type NoiseInit } from '@libp2p/noise'
-import { gathered } from './gathered.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
 type EncrypterFactory = ReturnType<typeof noise>
@@ -19,7 +18,12 @@ const joinedBytesMax = 128 * 1024
  */
 const corkedBytesMin = 4 * 1024
 
-export function joiningNoise(init: NoiseInit): EncrypterFactory {
+export interface NoiseSettings extends Pick<NoiseInit, 'crypto'> {
+  /** Is given each connection once it is encrypted. */
+  readonly tune?: (connection: object) => void
+}
+
+export function joiningNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFactory {
   const create = noise(init)
   return components => {
     const encrypter = create(components)
@@ -29,8 +33,7 @@ export function joiningNoise(init: NoiseInit): EncrypterFactory {
     ]
     const tuned = <Result extends { readonly connection: object }>(secured: Result): Result => {
       avoidExceptions(secured.connection)
-      // libp2p's own cipher decrypts in place, so it needs the copy.
-      if (init.crypto !== undefined) avoidCopies(secured.connection)
+      tune?.(secured.connection)
       return secured
     }
     encrypter.secureInbound = (connection, options) =>
@@ -80,19 +83,4 @@ function avoidExceptions(connection: object): void {
   if (decoder === undefined) return
   const { lengthDecoder } = decoder
   decoder.lengthDecoder = bytes => (bytes.byteLength < 2 ? 1 : lengthDecoder(bytes))
-}
-
-interface Decrypter {
-  decrypt: (message: Uint8Array | Iterable<Uint8Array>) => unknown
-}
-
-/**
- * Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in
- * a single piece is not copied.
- */
-function avoidCopies(connection: object): void {
-  const stream = optionalPart<Decrypter>(optionalParts.decrypter, connection)
-  if (stream === undefined) return
-  const decrypt = stream.decrypt.bind(stream)
-  stream.decrypt = message => decrypt(gathered(message))
 }

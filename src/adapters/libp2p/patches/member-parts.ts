@@ -1,4 +1,4 @@
-/** The private parts (`private-parts.ts`) of gossip, relays and listeners. A client has none. */
+/** The private parts (`private-parts.ts`) that a page does without while it is a client. */
 import type { Part } from './private-parts.ts'
 
 export const requiredMemberParts = {
@@ -65,6 +65,24 @@ export const requiredMemberParts = {
 } as const satisfies Record<string, Part>
 
 export const optionalMemberParts = {
+  connection: {
+    package: 'libp2p',
+    file: 'dist/src/connection.js',
+    members: ['maConn'],
+    purpose: 'to tell that a TURN server is in use'
+  },
+  webRtcConnection: {
+    package: '@libp2p/webrtc',
+    file: 'dist/src/rtcpeerconnection-to-conn.js',
+    members: ['peerConnection'],
+    purpose: 'to tell that a TURN server is in use'
+  },
+  decrypter: {
+    package: '@libp2p/noise',
+    file: 'dist/src/utils.js',
+    members: ['decrypt'],
+    purpose: 'to save a copy of each large message'
+  },
   gossipTimers: {
     package: '@libp2p/gossipsub',
     file: 'dist/src/gossipsub.js',

@@ -22,6 +22,8 @@ import { pureJsCrypto, type ICryptoInterface } from '@libp2p/noise'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { StoreError } from '../../../core/errors.ts'
 import { gathered } from './gathered.ts'
+import { optionalMemberParts } from './member-parts.ts'
+import { optionalPart } from './private-parts.ts'
 
 type Bytes = Parameters<ICryptoInterface['chaCha20Poly1305Encrypt']>[0]
 
@@ -122,4 +124,19 @@ function remembering(make: (raw: Uint8Array) => KeyObject): (raw: Uint8Array) =>
 
 function whole(data: Bytes): Uint8Array {
   return data instanceof Uint8Array ? data : data.subarray()
+}
+
+interface Decrypter {
+  decrypt: (message: Uint8Array | Iterable<Uint8Array>) => unknown
+}
+
+/**
+ * Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in
+ * a single piece is not copied. libp2p's own cipher decrypts in place, so it needs the copy.
+ */
+export function avoidCopies(connection: object): void {
+  const stream = optionalPart<Decrypter>(optionalMemberParts.decrypter, connection)
+  if (stream === undefined) return
+  const decrypt = stream.decrypt.bind(stream)
+  stream.decrypt = message => decrypt(gathered(message))
 }

@@ -77,12 +77,6 @@ export const optionalParts = {
     members: ['lengthDecoder'],
     purpose: 'to save an exception for each message'
   },
-  decrypter: {
-    package: '@libp2p/noise',
-    file: 'dist/src/utils.js',
-    members: ['decrypt'],
-    purpose: 'to save a copy of each large message'
-  },
   tcpConnection: {
     package: '@libp2p/tcp',
     file: 'dist/src/socket-to-conn.js',
@@ -94,18 +88,6 @@ export const optionalParts = {
     file: 'dist/src/stream.js',
     members: ['_sendMessage'],
     purpose: 'to send a frame as one message'
-  },
-  connection: {
-    package: 'libp2p',
-    file: 'dist/src/connection.js',
-    members: ['maConn'],
-    purpose: 'to tell that a TURN server is in use'
-  },
-  webRtcConnection: {
-    package: '@libp2p/webrtc',
-    file: 'dist/src/rtcpeerconnection-to-conn.js',
-    members: ['peerConnection'],
-    purpose: 'to tell that a TURN server is in use'
   }
 } as const satisfies Record<string, Part>
 

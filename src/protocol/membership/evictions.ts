@@ -1,4 +1,6 @@
 /**
+ * Declares members gone: by an operator's order, or after a long absence. No client does that.
+ *
  * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
  * member is evicted only if no connected peer sees it either, because this peer's own link may be
  * at fault. For the same reason, a peer without connections evicts no member. Clients cannot be
@@ -6,21 +8,36 @@
  * member.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { messageEntriesMax } from '../../core/limits.ts'
-import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
+import { messageEntriesMax, goneMembersMax } from '../../core/limits.ts'
+import {
+  encodeMember,
+  type MemberRecord,
+  isFirstRun,
+  isPassing,
+  nextEnding,
+  signMember,
+  evictionOf
+} from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import { Machine } from '../machine/io.ts'
-import { membershipMs, type Membership, type MembershipParts } from './membership.ts'
+import {
+  membershipMs,
+  type Membership,
+  type MembershipParts,
+  type MembershipOptions
+} from './membership.ts'
 
-interface AbsenteesParts extends Pick<
+interface EvictionsParts extends Pick<
   MembershipParts,
   'io' | 'detector' | 'neighbourhood' | 'gate'
 > {
   readonly membership: Membership
 }
 
-export class Absentees extends Machine<AbsenteesParts> {
-  readonly #evictAfterMs: number
+type EvictionsOptions = Pick<MembershipOptions, 'evictAfterMs' | 'configuration'>
+
+export class Evictions extends Machine<EvictionsParts> {
+  readonly #options: EvictionsOptions
   /** Members without a connection, and since when. */
   #absentSinceMs = new Map<PeerId, number>()
   /**
@@ -29,9 +46,9 @@ export class Absentees extends Machine<AbsenteesParts> {
    */
   #missed: readonly PeerId[] = []
 
-  constructor(parts: AbsenteesParts, evictAfterMs: number) {
+  constructor(parts: EvictionsParts, options: EvictionsOptions) {
     super(parts)
-    this.#evictAfterMs = evictAfterMs
+    this.#options = options
   }
 
   /** Called at each heartbeat. */
@@ -53,9 +70,9 @@ export class Absentees extends Machine<AbsenteesParts> {
       if (isMeantToStay || isGone(record.status)) continue
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
-      const leftMs = sinceMs + this.#evictAfterMs - this.nowMs
+      const leftMs = sinceMs + this.#options.evictAfterMs - this.nowMs
       if (isCutOff || leftMs > 2 * membershipMs.heartbeat) continue
-      if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(membership.evictionOf(record))
+      if (leftMs <= 0 && this.#missed.includes(peer)) evicted.push(this.#evictionOf(record))
       else if (missed.length < messageEntriesMax) missed.push(peer)
     }
     this.#missed = missed
@@ -78,5 +95,42 @@ export class Absentees extends Machine<AbsenteesParts> {
     this.#missed = this.#missed.filter(peer => !peers.includes(peer))
     for (const peer of peers)
       if (this.#absentSinceMs.has(peer)) this.#absentSinceMs.set(peer, this.nowMs)
+  }
+
+  /**
+   * Declares a member gone for good. `told` is called once the write has ended, durable or not, and
+   * the eviction has been sent.
+   */
+  evict(peer: PeerId, told?: () => void): void {
+    const { membership } = this.parts
+    const record = membership.view.get(peer)
+    if (record === undefined || isGone(record.status)) return told?.()
+    const eviction = this.#evictionOf(record)
+    membership.merge([eviction], () => membership.tell(eviction, told))
+  }
+
+  #evictionOf(record: MemberRecord): MemberRecord {
+    const { membership } = this.parts
+    return signMember(
+      evictionOf(record, nextEnding(membership.view.lastEnding)),
+      this.#options.configuration.cluster,
+      membership.signer
+    )
+  }
+
+  /**
+   * True for an unknown member that is up and past its first run, while this view may have
+   * forgotten old evictions. The member may have been evicted, and then lacks the writes to its
+   * partitions since.
+   */
+  mayBeForgotten(record: MemberRecord): boolean {
+    const { membership } = this.parts
+    const isUp = membership.status === 'up' && record.status === 'up' && !isPassing(record)
+    return (
+      isUp &&
+      !isFirstRun(record) &&
+      membership.view.goneCount >= goneMembersMax &&
+      membership.view.get(record.peerId) === undefined
+    )
   }
 }

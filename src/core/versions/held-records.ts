@@ -1,0 +1,41 @@
+/** What only a replica does with records that lack some values (`record-parts.ts`). */
+import { mergeRecords, type Sibling, type StoredRecord, valueBytes } from './record.ts'
+import { isAtHand, isWhole, withValues, siblingsAlone, siblingsFrom } from './record-values.ts'
+import { compareDots, type Dot } from './dot.ts'
+import { sizesOnly } from './record-excerpts.ts'
+
+/**
+ * Merges `record` into `copy`; `undefined` if the result has a sibling whose value neither holds.
+ */
+export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
+  const merged = mergeRecords(copy, record)
+  if (merged === copy || isWhole(merged)) return merged
+  const filled = withValues(merged, copy.siblings)
+  const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(nameOf))
+  return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other)))
+    ? filled
+    : undefined
+}
+
+function nameOf({ dot, request, value }: Sibling): string {
+  return `${dot.actor}:${dot.counter}:${request}:${value?.length}`
+}
+
+/** A large record with no more than the values at {@link siblingsFrom}; a small one as it is. */
+export function excerpt(
+  record: StoredRecord,
+  from: Dot | undefined,
+  bytesMax: number
+): StoredRecord {
+  return valueBytes(record) <= bytesMax
+    ? record
+    : withValues(sizesOnly(record), siblingsFrom(record, from, bytesMax))
+}
+
+/**
+ * `record` after one sibling's value was lost locally. The values that it superseded must be able
+ * to return, so the context shrinks to the other siblings.
+ */
+export function withoutEvent(record: StoredRecord, lost: Dot): StoredRecord {
+  return siblingsAlone(record.siblings.filter(({ dot }) => compareDots(dot, lost) !== 0))
+}

@@ -1,0 +1,73 @@
+/** Makes an operator's notes. `revocations.ts` and `cutoffs.ts` have what every peer does with them. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { clientTicketMsMax, cutoffsMax } from '../../core/limits.ts'
+import { clockSkewMsMax } from '../../core/members/ticket.ts'
+import { Machine } from '../machine/io.ts'
+import { wait, type Task } from '../machine/task.ts'
+import type { Revocation } from '../wire/messages.ts'
+import type { SignedListParts } from './signed-list.ts'
+import { hourMs, type Cutoffs } from './cutoffs.ts'
+import type { Revocations } from './revocations.ts'
+import { Publisher } from './publisher.ts'
+
+interface OperatorParts extends SignedListParts {
+  readonly revocations: Revocations
+  readonly cutoffs: Cutoffs
+}
+
+export class Operator extends Machine<OperatorParts> {
+  readonly #revocations = new Publisher(this.parts, this.parts.revocations.list)
+  readonly #cutoffs = new Publisher(this.parts, this.parts.cutoffs.list)
+
+  /** False while one more would push out a revocation whose peer may still have a valid ticket. */
+  hasRoomToRevoke(wallMs: number): boolean {
+    const first = this.#revocations.list.nextForgotten
+    return (
+      first === undefined ||
+      (!first.wasMember && wallMs - first.atMs > clientTicketMsMax + clockSkewMsMax)
+    )
+  }
+
+  /** `done` is called once another member has the revocation, or after `timeoutMs`. */
+  revoke(peer: PeerId, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
+    const known = this.#revocations.list.get(peer)
+    const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
+    const wasMember =
+      known?.wasMember === true || this.parts.membership.view.get(peer) !== undefined
+    this.#revocations.publish({ peer, atMs, wasMember }, timeoutMs, done)
+  }
+
+  /**
+   * Takes revocations from a backup, and passes them on. Returns how many are not valid in this
+   * cluster.
+   */
+  *restoreRevocations(revocations: readonly Revocation[]): Task<number> {
+    if (this.parts.gate.isOpen) return revocations.length
+    const { valid, refused } = yield* this.#revocations.list.checked(revocations)
+    yield* wait(written => this.#revocations.list.take(valid, written))
+    return refused
+  }
+
+  hasRoomToCutOff(peer: PeerId): boolean {
+    return this.#cutoffs.list.size < cutoffsMax || this.#cutoffs.list.get(peer) !== undefined
+  }
+
+  /**
+   * `lifetimeMs` is that of the client's longest ticket. `done` is called once another member has
+   * the cutoff, or after `timeoutMs`.
+   */
+  cutOff(
+    peer: PeerId,
+    lifetimeMs: number,
+    timeoutMs: number,
+    done: (isConfirmed: boolean) => void
+  ): void {
+    const known = this.#cutoffs.list.get(peer)
+    const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
+    const untilMs = Math.max(
+      Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs,
+      known?.untilMs ?? 0
+    )
+    this.#cutoffs.publish({ peer, atMs, untilMs }, timeoutMs, done)
+  }
+}

@@ -1,0 +1,42 @@
+/** The rooms that a member hosts (`hosted-room.ts`). */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { FairShare } from '../../core/fair-share.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { roomPlacesMax } from '../../core/limits.ts'
+import { Machine } from '../machine/io.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import { refusalOf } from '../wire/refusals.ts'
+import { HostedRoom, type HostedParts, type House } from './hosted-room.ts'
+
+export class Hosting extends Machine<HostedParts> {
+  readonly #hosted = new Map<string, HostedRoom>()
+  #version = 0
+  readonly #house: House = { places: new FairShare(), nextVersion: () => ++this.#version }
+
+  get size(): number {
+    return this.#hosted.size
+  }
+
+  /**
+   * A member hosts any room that it is asked for: the visitor's ring may be newer, or it may reach
+   * no owner.
+   */
+  visit(from: PeerId, visit: MessageOf<'visit'>): void {
+    const name = toMapKey(visit.room)
+    const known = this.#hosted.get(name)
+    if (known?.knows(from, visit) !== true) {
+      if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
+      if (!this.#house.places.hasRoom(from, roomPlacesMax))
+        return this.io.send(from, refusalOf(visit, 'overloaded'))
+    }
+    const hosted =
+      known ??
+      new HostedRoom(this.parts, this.#house, visit.room.slice(), () => this.#hosted.delete(name))
+    this.#hosted.set(name, hosted)
+    hosted.visit(from, visit)
+  }
+
+  review(): void {
+    for (const room of this.#hosted.values()) room.review()
+  }
+}

@@ -1,0 +1,42 @@
+/** Stands in for the link of a client that reaches no host. It shows the client's own visitors. */
+import type { PeerId } from '../../core/identifiers.ts'
+import { visitorsOfPeerMax } from '../../core/limits.ts'
+import { Timer, type Io } from '../machine/io.ts'
+import type { LinkHolder } from './room-link.ts'
+import { nameOf, presenceMs, type Source } from './roster.ts'
+
+export class LocalEcho {
+  readonly host: PeerId
+  readonly #holder: LinkHolder
+  readonly #timer: Timer
+  #source: Source
+
+  constructor(io: Io, holder: LinkHolder, self: PeerId) {
+    this.host = self
+    this.#holder = holder
+    this.#source = holder.roster.open()
+    this.#timer = new Timer(io, () => this.renew())
+    this.renew()
+  }
+
+  tell(): void {
+    const [holder, peer] = [this.#holder, this.host]
+    const stays = holder.stays()
+    for (const stay of stays.slice(0, visitorsOfPeerMax))
+      holder.roster.set(this.#source, nameOf(peer, stay.id), { ...stay, peer, isRelayed: false })
+    holder.answered(stays.length > visitorsOfPeerMax ? 'full' : 'ok')
+  }
+
+  /** A visitor whose tab has gone is not in the new source, and fades with the old one. */
+  renew(): void {
+    this.end()
+    this.#source = this.#holder.roster.open()
+    this.#timer.after(presenceMs.renewal)
+    this.tell()
+  }
+
+  end(): void {
+    this.#timer.stop()
+    this.#holder.roster.fade(this.#source)
+  }
+}
