@@ -131,7 +131,7 @@ test('a full list makes room once its oldest revocation of a client has outlived
     gate,
     membership,
     cutoffs,
-    member: peer,
+    member: peer.member,
     revocations: list
   })
   const revoked = [ben, idOf('c'), idOf('b'), idOf('a')]
