@@ -7,6 +7,7 @@ import { prng } from '../../src/core/prng.ts'
 import type { Io } from '../../src/protocol/machine/io.ts'
 import { spawn } from '../../src/protocol/machine/task.ts'
 import type { ClusterConfiguration } from '../../src/protocol/membership/hello.ts'
+import { Evictions } from '../../src/protocol/membership/evictions.ts'
 import { Gossip } from '../../src/protocol/membership/gossip.ts'
 import {
   Membership,
@@ -91,10 +92,12 @@ function loneParts(io: Io): MembershipParts {
   }
 }
 
-/** A view by itself, with the machine that takes gossip into it. */
+/** A view by itself, with the machines that take gossip and evictions into it. */
 export function loneMembership(io: Io, options: MembershipOptions) {
   const parts = { ...loneParts(io), recognition: { ignores: () => false } }
   const membership = new Membership(parts, options)
+  const evictions = new Evictions({ ...parts, membership }, options)
+  parts.member = { evictions, departure: { heard: () => undefined } }
   return Object.assign(membership, { gossip: new Gossip({ ...parts, membership }, options) })
 }
 
