@@ -72,6 +72,9 @@ const underNodejs = (name: string): TestProjectInlineConfiguration => ({
       '--single-threaded-gc'
     ],
     testTimeout: 60_000,
+    // This only ends a hook that hangs. On a busy disk, removing a copy of the sources takes longer
+    // than Vitest's default of 10 seconds.
+    hookTimeout: 180_000,
     restoreMocks: true,
     ...sharedProcess
   }
