@@ -16,6 +16,7 @@ import { withShare } from './reserve-share.ts'
 type Put = Extract<StorageOperation, { type: 'put' }>
 
 const [row, value, tombstone] = [prefixes.row[0], prefixes.value[0], prefixes.tombstone[0]]
+const atSign = 0x40
 
 const shares = {
   /** The line of a delete without its values. Until it is stored, a note keeps the deleted bytes. */
@@ -38,8 +39,11 @@ export function withReserve(batch: readonly StorageOperation[]): readonly Storag
 
 function shareOf(puts: readonly Put[]): number {
   const has = (kind: number | undefined): boolean => puts.some(({ key }) => key[0] === kind)
-  const keys = puts.filter(({ key }) => key[0] === row).map(({ key }) => keyOfRow(key))
-  if ((keys.length === 0 && !has(value)) || keys.some(isKeyOfRights)) return shares.rights
+  // Every write asks, and only a key with an `@` can be one of the library's own.
+  const keys = puts
+    .filter(({ key }) => key[0] === row && key.includes(atSign))
+    .map(({ key }) => keyOfRow(key))
+  if ((!has(row) && !has(value)) || keys.some(isKeyOfRights)) return shares.rights
   if (keys.some(isKeyOfLogin))
     return has(tombstone) || puts.some(removesAccount) ? shares.rights : shares.login
   if (has(tombstone)) return shares.delete
@@ -57,7 +61,7 @@ function shareOf(puts: readonly Put[]): number {
 /** The name of a key or of its list, if it is one of the library's own. */
 function ownNameOf(key: Uint8Array): string {
   const name = partsOf(key)?.[0] ?? key
-  return name[0] === 0x40 ? toMapKey(name) : ''
+  return name[0] === atSign ? toMapKey(name) : ''
 }
 
 const isKeyOfLogin = (key: Uint8Array): boolean =>
