@@ -1,5 +1,5 @@
 /**
- * Reads one page of rows. An iterator of `classic-level` that is closed before its end has two traps:
+ * Reads a page of rows. An iterator of `classic-level` that is closed before its end has two traps:
  *
  * - It skips a table that cannot be read, and says so only at its end. So a backup could lack rows.
  * - It keeps a copy of its last answer until a full garbage collection, and V8 does not know of that

@@ -34,7 +34,7 @@ export function readFirstContext(reader: Reader): CausalContext {
   return withDots({ vector, loose: [] }, loose, STAMP)
 }
 
-/** The reverse of {@link entryKeyOf}. */
+/** The plain key that an entry had in the first format, if it can have had one. */
 export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
   const parts = partsOf(entryKey)
   return parts === undefined || parts[0].includes(COLON)

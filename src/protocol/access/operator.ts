@@ -1,4 +1,4 @@
-/** Makes an operator's notes. `revocations.ts` and `cutoffs.ts` have what every peer does with them. */
+/** Makes an operator's notes. `revocations.ts` and `cutoffs.ts` keep and apply them. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, cutoffsMax } from '../../core/limits.ts'
 import { clockSkewMsMax } from '../../core/members/ticket.ts'
