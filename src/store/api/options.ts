@@ -38,6 +38,13 @@ export interface PeerOptions {
    */
   readonly join?: string | readonly string[] | undefined
   /**
+   * URLs of relays that run `dynamesh relay`, such as `https://relay.example`. A relay introduces
+   * the peers that have the same secret, and forwards their encrypted traffic where WebRTC fails.
+   * It is no member, and stores nothing. The secret must come from `createSecret` or `createInvite`.
+   * @default none
+   */
+  readonly relays?: string | readonly string[] | undefined
+  /**
    * A folder under Node.js, the name of a database in a browser, `'memory'`, or a {@link Storage}
    * of your own.
    */
@@ -53,8 +60,12 @@ export interface PeerOptions {
    * @default 1024
    */
   readonly partitions?: number | undefined
-  /** Owners of each partition (N); the same on all peers. @default 3 */
-  readonly replicas?: number | undefined
+  /**
+   * Owners of each partition (N); the same on all peers. `'all'` is full replication: up to 24
+   * members each store everything, and each reads and writes alone.
+   * @default 3
+   */
+  readonly replicas?: number | 'all' | undefined
   /**
    * Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so.
    * @default 2, or N where N is less

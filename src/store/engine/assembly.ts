@@ -17,7 +17,7 @@ import type { RingPeer, RingPeerOptions } from '../../protocol/ring-peer.ts'
 import type { TicketHolder } from '../access/ticket-holder.ts'
 import { expiryMark } from '../../protocol/machine/storage-layout.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
-import type { Inspection, Platform } from '../runtime/platform.ts'
+import type { Inspection, NetworkSettings, Platform } from '../runtime/platform.ts'
 import { utf8 } from '../../support/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
@@ -129,8 +129,7 @@ export function createNetwork(
     metrics,
     ringPeer
   }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
-  seed: Uint8Array,
-  join: readonly string[],
+  { seed, join, clusterKeys }: Pick<NetworkSettings, 'seed' | 'join' | 'clusterKeys'>,
   roleOf: (parts: ForwardingParts) => ForwardingRole
 ): ForwardingNetwork {
   const network = platform.network({
@@ -143,6 +142,8 @@ export function createNetwork(
     announce: options.announce,
     relay: options.relay,
     join,
+    relays: options.relays,
+    clusterKeys,
     proxies: options.proxies,
     iceServers: freshIceServers(options.iceServers, platform.clock, options.logger),
     logger: options.logger,

@@ -25,6 +25,7 @@ import type { Storage } from '../../ports/storage.ts'
 import { currentAuthor, type Author } from '../../support/write-author.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
 import { proxiesOption } from './proxies.ts'
+import { relaysOption } from './relays.ts'
 import type { TicketSource } from '../api/access.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -44,6 +45,7 @@ export interface CheckedPeerOptions {
   /** True if the cluster has neither a secret nor an authority, and is not open. */
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
+  readonly relays: readonly string[]
   readonly storage: string | Storage
   readonly partitions: number
   readonly replicas: number
@@ -78,6 +80,7 @@ const PEER_OPTIONS = [
   'ticket',
   'open',
   'join',
+  'relays',
   'storage',
   'tabs',
   'partitions',
@@ -124,7 +127,8 @@ export function checkPeerOptions(
   )
   if (reader.get('cluster') === undefined)
     reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
-  const replicas = reader.integer('replicas', 3, 1, replicasMax)
+  const replicas =
+    reader.get('replicas') === 'all' ? replicasMax : reader.integer('replicas', 3, 1, replicasMax)
   const secrets = secretsOption(reader)
   const authority = authorityOptions(reader)
   const isLocalOnly =
@@ -137,6 +141,7 @@ export function checkPeerOptions(
     ...authority,
     isLocalOnly,
     join: joinOption(reader, 'join'),
+    relays: relaysOption(reader, secrets),
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
     replicas,

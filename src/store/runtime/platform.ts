@@ -39,6 +39,10 @@ export interface NetworkSettings {
   readonly announce: readonly string[]
   readonly relay: boolean
   readonly join: readonly string[]
+  /** URLs of the relays that are no members. */
+  readonly relays: readonly string[]
+  /** The keys that follow from the secrets, the new one first. They name the topics at a relay. */
+  readonly clusterKeys: readonly Identity[]
   readonly proxies: readonly string[]
   /** Asked for each WebRTC connection. It never rejects. */
   readonly iceServers: () => Promise<readonly IceServer[]>

@@ -271,7 +271,11 @@ async function startOn(
   )
   const join = await addressesToJoin(platform, options, storage, added)
   const roleOf = isClient || memberCode === undefined ? clientRole : memberCode.memberRole
-  const network = createNetwork({ platform, options, metrics, ringPeer }, state.seed, join, roleOf)
+  const network = createNetwork(
+    { platform, options, metrics, ringPeer },
+    { seed: state.seed, join, clusterKeys: issuers },
+    roleOf
+  )
   const calls = new Calls({
     clock: platform.clock,
     metrics,
