@@ -51,6 +51,7 @@ const floors: Readonly<Record<string, Loaders>> = {
   'The parts below': {
     demo: async () => (await import('./commands/demo.ts')).demoCommand,
     start: async () => (await import('./commands/start.ts')).startCommand,
+    relay: async () => (await import('./commands/relay.ts')).relayCommand,
     get: async () => (await import('./commands/get.ts')).getCommand,
     put: async () => (await import('./commands/put.ts')).putCommand,
     delete: async () => (await import('./commands/delete.ts')).deleteCommand,

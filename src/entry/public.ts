@@ -98,7 +98,7 @@ export type {
 } from '../store/api/access.ts'
 export type { Logger } from '../ports/logger.ts'
 export type { JoinFailure, Link } from '../store/api/status.ts'
-export type { ConnectionInfo, IceServer, Obstacle } from '../ports/network.ts'
+export type { ConnectionInfo, IceServer, Obstacle, RelayStatus } from '../ports/network.ts'
 export type {
   ScanRange,
   Storage,

@@ -57,6 +57,15 @@ export interface Obstacle {
   readonly message: string
 }
 
+/** The connection to one relay of the option `relays`. */
+export interface RelayStatus {
+  readonly url: string
+  /** True while other peers can find this peer there. */
+  readonly connected: boolean
+  /** Why it is not connected. It is `undefined` until the first attempt has failed. */
+  readonly obstacle: Obstacle | undefined
+}
+
 /** Answer to another peer's hello: admitted, or refused with a reason. */
 export type Admission =
   | { readonly admit: true }

@@ -17,6 +17,7 @@ import { requiredPart, requiredParts } from './patches/private-parts.ts'
 import { handshakeMs } from './admission/strangers.ts'
 import type {
   Mesh,
+  TransportFactory,
   TransportManager,
   TransportNeeds,
   Transports,
@@ -28,6 +29,8 @@ export interface HostOptions extends TransportNeeds {
   readonly connectionsMax: number
   /** The services of the mesh. A client has none. */
   readonly services: Mesh['services']
+  /** It is asked before the transports of the platform. */
+  readonly firstTransport?: TransportFactory | undefined
   isClient(peer: PeerId): boolean
   /** Resolves once the other end of a connection is admitted; rejects when it is not. */
   admission(connection: Connection): Promise<void>
@@ -51,7 +54,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
     ...settings(options),
     ...own,
     privateKey,
-    transports: [...factories],
+    transports: [options.firstTransport ?? [], factories].flat(),
     services: {
       ...own?.services,
       ...options.services,

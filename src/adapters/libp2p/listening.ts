@@ -27,7 +27,7 @@ export async function listenOnAll(
     } catch (error) {
       if (error instanceof StoreError && error.code === 'ERR_CONFIG') throw error
       const shown = shownAddress(address)
-      throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${reasonOf(error)}.`, {
+      throw new StoreError('ERR_LISTEN', `Cannot listen on ${shown}: ${listenFailure(error)}.`, {
         cause: error,
         details: { address: shown }
       })
@@ -56,7 +56,7 @@ async function listenAgain(
 }
 
 /** A plain explanation for common listen errors; otherwise the first line of the error. */
-function reasonOf(error: unknown): string {
+export function listenFailure(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
   if (text.includes('EADDRINUSE')) return 'another process already listens there'
   if (text.includes('EACCES')) return 'this user may not use that port'

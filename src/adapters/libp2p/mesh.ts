@@ -9,6 +9,7 @@ import type { Connection, IdentifyResult, Libp2p, TopologyFilter } from '@libp2p
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../core/identifiers.ts'
+import { parseAddress } from './addresses.ts'
 import { gossipService, gossipTopic, joinGossip } from './gossip.ts'
 import { listenOnAll } from './listening.ts'
 import { announcedAddresses, ownAddresses } from './own-addresses.ts'
@@ -17,6 +18,7 @@ import { requiredPart } from './patches/private-parts.ts'
 import { requiredMemberParts } from './patches/member-parts.ts'
 import { relayServer } from './relay-server.ts'
 import { RelayReservations, type RelayOptions } from './relay.ts'
+import { RelayRendezvous } from './rendezvous/rendezvous.ts'
 import type { Mesh, MeshNeeds, TransportFactory, TransportManager } from './transport-set.ts'
 
 /** The part of the relay transport that makes reservations. */
@@ -48,6 +50,7 @@ export function createMesh(needs: MeshNeeds): Mesh {
 class MemberMesh implements Mesh {
   readonly services: Mesh['services']
   readonly announce: readonly string[]
+  readonly rendezvous: Mesh['rendezvous']
   readonly #needs: MeshNeeds
   readonly #topic: string
   #started:
@@ -62,6 +65,7 @@ class MemberMesh implements Mesh {
   constructor(needs: MeshNeeds) {
     this.#needs = needs
     this.announce = announcedAddresses(needs.peerId, needs.announce, needs.logger)
+    this.rendezvous = (needs.relays?.length ?? 0) > 0 ? new RelayRendezvous(needs) : undefined
     this.#topic = gossipTopic(needs.cluster)
     const gossip = gossipService(this.#topic, needs.isAdmitted, needs.isClient)
     this.services = {
@@ -129,6 +133,8 @@ class MemberMesh implements Mesh {
     const wantsRelays = this.#needs.listen.includes('/p2p-circuit')
     if (!wantsRelays || !connection.direct || connection.direction === 'inbound') return
     const address = connection.remoteAddr.toString()
+    // Such an address means nothing to other peers, so it cannot be part of a reservation.
+    if (this.rendezvous?.isRelay(parseAddress(address)?.relay) === true) return
     this.#started?.relays.identified(peerId.toString() as PeerId, address, protocols)
   }
 }

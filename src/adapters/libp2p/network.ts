@@ -14,10 +14,11 @@ import type { Connection, Stream } from '@libp2p/interface'
 import type { Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { toHex } from '../../core/bytes/bytes.ts'
-import { asPeerId, type PeerId } from '../../core/identifiers.ts'
+import { asPeerId, isKeyId, type PeerId } from '../../core/identifiers.ts'
 import { connectionsOfPeerMax } from '../../core/limits.ts'
 import { prng, type Prng } from '../../core/prng.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Identity } from '../../ports/identity.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
 import type {
@@ -29,13 +30,14 @@ import type {
   Network,
   NetworkHandlers,
   Refusal,
+  RelayStatus,
   WantedPeer
 } from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
 import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './dialling/connection-supervisor.ts'
 import { Dialler, isLasting } from './dialling/dialler.ts'
-import { DistantPeers } from './dialling/distant-peers.ts'
+import { DistantPeers, spareConnections } from './dialling/distant-peers.ts'
 import { foreignBytesError, hasForeignBytes } from './patches/foreign-bytes.ts'
 import { laneProtocols } from './sessions/frame.ts'
 import { sessionBytes, type Hello } from './sessions/hello.ts'
@@ -44,7 +46,7 @@ import { trustMuxer } from './patches/muxer.ts'
 import { reachOf, type Reach } from './reach.ts'
 import { Session, type SessionEvents } from './sessions/session.ts'
 import { SessionTable } from './sessions/session-table.ts'
-import type { Mesh, TransportSet } from './transport-set.ts'
+import type { Mesh, Rendezvous, TransportSet } from './transport-set.ts'
 
 export interface Libp2pNetworkOptions {
   /** 32 secret bytes that the peer's key pair is derived from. */
@@ -73,6 +75,10 @@ export interface Libp2pNetworkOptions {
    * Addresses to join by, redialled indefinitely. Malformed ones are ignored: see `checkAddress`.
    */
   readonly join: readonly string[]
+  /** URLs of relays that are no members. @default none */
+  readonly relays?: readonly string[]
+  /** The keys from which the topics at those relays are derived. @default none */
+  readonly clusterKeys?: readonly Identity[]
   /**
    * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns
    * away proxies and other sites' pages.
@@ -102,7 +108,8 @@ export interface Libp2pNetworkOptions {
 export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
-  /** Why a peer, or an address to join by, is not reached directly. */
+  relays(): readonly RelayStatus[]
+  /** Why a peer, a relay, or an address to join by, is not reached directly. */
   obstacle(target: string): Obstacle | undefined
 }
 
@@ -153,6 +160,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#dialler = this.#createDialler()
     this.#supervisor = this.#createSupervisor()
     this.#distant = this.#createDistant()
+    if ((options.relays?.length ?? 0) > 0 && hasForeignBytes()) throw foreignBytesError()
     this.join(options.join)
   }
 
@@ -176,6 +184,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         isClient,
         fraction: () => this.#jitter.fraction(),
         gossiped: (from, bytes) => this.#gossiped(from, bytes),
+        announced: (peer, addresses, isNewcomer) => this.#announced(peer, addresses, isNewcomer),
         reserved: () => this.#updateAddresses()
       })
     const host = await startHost({
@@ -187,6 +196,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       webSocketPaths: this.#dialler.webSocketPaths,
       role,
       services: this.#mesh?.services ?? {},
+      firstTransport: this.#rendezvous?.transport,
       ...judges
     })
     this.#host = host
@@ -209,7 +219,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#cancelResume = () => {
       for (const cancel of cancels) cancel?.()
     }
-    if (!this.#isCut) this.#supervisor.start()
+    if (!this.#isCut) this.#startDialling()
   }
 
   stop(): Promise<void> {
@@ -241,12 +251,19 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   obstacle(target: string): Obstacle | undefined {
-    const obstacle = this.#dialler.obstacles.get(target)
     const isOffline =
       this.#isCut ||
       (this.#options.transports.isOffline?.() === true &&
         this.#table.current(target as PeerId) === undefined)
-    return isOffline ? { reason: 'offline', message: 'This device is offline.' } : obstacle
+    return isOffline
+      ? { reason: 'offline', message: 'This device is offline.' }
+      : this.#obstacleOnline(target)
+  }
+
+  relays(): readonly RelayStatus[] {
+    return (this.#rendezvous?.statuses() ?? []).map(relay =>
+      relay.connected ? relay : { ...relay, obstacle: this.obstacle(relay.url) }
+    )
   }
 
   disconnect(peer: PeerId): void {
@@ -275,18 +292,51 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const reason = new StoreError('ERR_CLOSED', why)
     for (const session of [...this.#sessions.values()]) session.abort(reason)
     for (const connection of this.#host?.libp2p.getConnections() ?? []) connection.abort(reason)
+    this.#rendezvous?.recheck()
   }
 
   cut(isCut: boolean): void {
     if (this.#isCut === isCut) return
     this.#isCut = isCut
-    if (!isCut) return this.#host === undefined ? undefined : this.#supervisor.start()
+    if (!isCut) return this.#host === undefined ? undefined : this.#startDialling()
     this.#supervisor.stop()
     this.#endAll('The network was cut.')
+    this.#rendezvous?.stop()
   }
 
   goodbye(): void {
     for (const session of [...this.#sessions.values()]) session.goodbye()
+  }
+
+  get #rendezvous(): Rendezvous | undefined {
+    return this.#mesh?.rendezvous
+  }
+
+  #startDialling(): void {
+    if (this.#stopping !== undefined) return
+    this.#supervisor.start()
+    this.#rendezvous?.start()
+  }
+
+  #announced(peer: PeerId, addresses: readonly string[], isNewcomer: boolean): void {
+    if (this.#reach(peer) === 'not') this.#dialler.obstacles.set(peer, undefined)
+    this.#supervisor.announce(peer, addresses, isNewcomer)
+  }
+
+  /**
+   * While all peers that are online fit, each is connected to each. The neighbours that the ring
+   * chooses would not be enough, because most of them may be away.
+   */
+  #isMeshed(peer: PeerId): boolean {
+    return this.#rendezvous?.isAmongFew(peer, this.#connectionsMax - spareConnections) === true
+  }
+
+  #obstacleOnline(target: string): Obstacle | undefined {
+    const dialled = this.#dialler.obstacles.get(target)
+    const rendezvous = this.#rendezvous
+    if (rendezvous === undefined || this.#reach(target as PeerId) !== 'not') return dialled
+    if (isKeyId(target)) return rendezvous.obstacle(target as PeerId, dialled)
+    return rendezvous.statuses().find(({ url }) => url === target)?.obstacle ?? dialled
   }
 
   get #connectionsMax(): number {
@@ -301,6 +351,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#cancelReview()
     this.#cancelResume()
     await Promise.all([...this.#sessions.values()].map(session => session.close()))
+    // The goodbyes have needed the circuits until now.
+    this.#rendezvous?.stop()
     await this.#host?.libp2p.stop()
   }
 
@@ -469,6 +521,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #resumed(): void {
     for (const session of this.#table.all()) session.doubt()
     this.#supervisor.hurry()
+    this.#rendezvous?.recheck()
   }
 
   #reviewLater(): void {
@@ -498,7 +551,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
       isFull: () => this.#connections >= this.#connectionsMax,
-      isDistant: peer => this.#handlers?.distant(peer) !== undefined,
+      isDistant: peer => this.#handlers?.distant(peer) !== undefined && !this.#isMeshed(peer),
       dial: (peer, addresses, present, signal, failures) =>
         this.#dialler.dial(peer, addresses, present, signal, failures),
       isLasting
@@ -511,8 +564,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       table: this.#table,
       dialler: this.#dialler,
       connectionsMax: this.#connectionsMax,
-      addresses: peer => this.#handlers?.distant(peer),
-      isRelay: peer => this.#mesh?.isRelay(peer) === true,
+      addresses: peer =>
+        this.#handlers?.distant(peer)?.concat(this.#rendezvous?.addressesOf(peer) ?? []),
+      isKept: peer => this.#mesh?.isRelay(peer) === true || this.#isMeshed(peer),
       unreachable: peer => this.#handlers?.unreachable(peer)
     })
   }
@@ -529,6 +583,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       isLocal: () => this.#isLocal,
       isReturning: () => this.#sessionsSeen > 0 && this.#handlers?.isClient === true,
       canWait: () => this.#handlers?.canWait?.() === true,
+      isRendezvous: relay => this.#rendezvous?.isRelay(relay) === true,
       session: connectionId => this.#sessions.get(connectionId),
       reach: peer => this.#reach(peer),
       isOurself: refusal => this.#refused(this.peerId, refusal),

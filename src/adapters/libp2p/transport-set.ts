@@ -9,9 +9,10 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ParsedAddress } from './addresses.ts'
 import type { EarlyDial } from './dialling/early-dial.ts'
+import type { Identity } from '../../ports/identity.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
-import type { IceServer, Obstacle } from '../../ports/network.ts'
+import type { IceServer, Obstacle, RelayStatus } from '../../ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
 import type { Stranger, Strangers } from './admission/strangers.ts'
 import type { NoiseSettings } from './patches/encrypter.ts'
@@ -118,6 +119,10 @@ export interface TransportManager {
 }
 
 export interface MeshNeeds {
+  readonly seed: Uint8Array
+  readonly relays?: readonly string[]
+  readonly clusterKeys?: readonly Identity[]
+  readonly transports: Pick<TransportSet, 'barrier'>
   readonly peerId: PeerId
   readonly cluster: string
   readonly listen: readonly string[]
@@ -134,10 +139,32 @@ export interface MeshNeeds {
   readonly gossiped: (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
   /** A relay has given this peer a further address. */
   readonly reserved: () => void
+  /** A peer has come to one of `relays`, or has left it. A newcomer has come after this peer. */
+  readonly announced: (peer: PeerId, addresses: readonly string[], isNewcomer: boolean) => void
+}
+
+/** The relays that are no members: see `rendezvous/rendezvous.ts`. */
+export interface Rendezvous {
+  readonly transport: TransportFactory
+  start(): void
+  stop(): void
+  /** The network has changed: tests the connections to the relays, and skips their backoff. */
+  recheck(): void
+  /** True for the id by which an address names one of these relays. */
+  isRelay(id: PeerId | undefined): boolean
+  /** The addresses of a peer at the relays where it is now. */
+  addressesOf(peer: PeerId): readonly string[]
+  /** True if the peer is at a relay, and no relay has more than `countMax` other peers. */
+  isAmongFew(peer: PeerId, countMax: number): boolean
+  statuses(): readonly RelayStatus[]
+  /** Why a peer has no connection. `dialled` is why its last dial has failed. */
+  obstacle(peer: PeerId, dialled: Obstacle | undefined): Obstacle | undefined
 }
 
 /** Listening, gossip and relays among members: see `mesh.ts`. */
 export interface Mesh {
+  /** Only with the option `relays`. */
+  readonly rendezvous: Rendezvous | undefined
   /** What the host must be made with. */
   readonly services: NonNullable<Libp2pOptions['services']>
   readonly announce: readonly string[]

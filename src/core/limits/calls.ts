@@ -233,3 +233,5 @@ export const latestWritesMin = 16
 export const seriesMax = 8
 /** Entries of one handoff or view message. (*wire*) */
 export const messageEntriesMax = 4096
+/** URLs in the option `relays`. More are refused with `ERR_OPTIONS`. */
+export const relaysMax = 8

@@ -293,3 +293,9 @@ export const mintingIdMsMax: number = 10 * 60_000
  * and is then refused with `ERR_OVERLOADED`.
  */
 export const roomPlacesMax = 65_536
+/** Circuits of one peer at one `dynamesh relay`. A further one is closed, and dialled again later. */
+export const relayCircuitsMax = 256
+/** Circuits between two peers at one `dynamesh relay`. A further one is closed. */
+export const relayCircuitsOfPairMax = 4
+/** Bytes that wait in `dynamesh relay` for their receivers. Beyond, the slowest is disconnected. */
+export const relayQueuedBytesMax: number = 64 * 1024 * 1024

@@ -1,6 +1,6 @@
 /** What a peer tells about itself, its storage and its connections. */
 import type { ErrorCode } from '../../core/errors.ts'
-import type { ConnectionInfo, Obstacle } from '../../ports/network.ts'
+import type { ConnectionInfo, Obstacle, RelayStatus } from '../../ports/network.ts'
 import type { StorageStatus } from '../../ports/storage.ts'
 import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
 import type { TicketInfo } from './access.ts'
@@ -100,6 +100,8 @@ export interface PeerStatus {
   readonly links: readonly Link[]
   /** While no peer is connected: why the addresses of `join` lead to none. */
   readonly joinFailures: readonly JoinFailure[]
+  /** With the option `relays`: whether each relay is connected, and if not, why. */
+  readonly relays?: readonly RelayStatus[]
   /** Where the data is, and how many bytes it takes. */
   readonly storage: StorageStatus
   /**

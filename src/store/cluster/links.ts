@@ -18,6 +18,8 @@ export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Lin
   const others = ringPeer.view
     .all()
     .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
+  // A relay that is no member leads to peers that have no address.
+  const needsAddress = (network.relays?.().length ?? 0) === 0
   return others.map(({ peerId: peer, addresses }) => {
     const [connection, obstacle] = [connections.get(peer), network.obstacle?.(peer)]
     if (connection !== undefined)
@@ -26,7 +28,7 @@ export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Lin
         way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct',
         obstacle
       }
-    if (obstacle === undefined && addresses.length === 0)
+    if (obstacle === undefined && addresses.length === 0 && needsAddress)
       return { peer, way: 'none', obstacle: noAddress }
     return {
       peer,

@@ -59,6 +59,7 @@ export function statusOf(
     connections: network.connections(),
     links: links(ringPeer, network),
     joinFailures: joinFailures(connectivity.addresses, network),
+    ...(options.relays.length > 0 && { relays: network.relays?.() ?? [] }),
     storage: storage.status(),
     keys: protocol.keys + unsent.newKeys,
     hints: hintsOf(run, unsent),

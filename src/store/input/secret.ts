@@ -34,6 +34,11 @@ export function newSecret(random: Random): string {
   ).join('-')
 }
 
+/** True for a secret that has the form of those from {@link newSecret}. */
+export function isGeneratedSecret(secret: string): boolean {
+  return MADE.test(secret) && !secret.endsWith('=')
+}
+
 /** The secret that a text stands for. Spaces around it have never counted. */
 export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()

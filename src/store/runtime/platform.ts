@@ -8,7 +8,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Identity, Verifier } from '../../ports/identity.ts'
 import type { Logger } from '../../ports/logger.ts'
 import type { Metrics } from '../../ports/metrics.ts'
-import type { IceServer, Network, Obstacle } from '../../ports/network.ts'
+import type { IceServer, Network, Obstacle, RelayStatus } from '../../ports/network.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Effect } from '../../protocol/machine/effect.ts'
@@ -21,6 +21,8 @@ export interface JoiningNetwork extends Network {
   join(addresses: readonly string[]): void
   /** Why a peer, or an address to join by, is not reached directly. @default not known */
   obstacle?(target: string): Obstacle | undefined
+  /** The relays that are no members. @default none */
+  relays?(): readonly RelayStatus[]
   /** This peer has a new ticket, so peers that refused it are dialled again at once. */
   redial?(): void
 }

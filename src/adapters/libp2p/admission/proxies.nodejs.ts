@@ -14,11 +14,7 @@ const headBytesMax = 16_384
  * the truth.
  */
 export function clientsBehind(proxies: readonly string[]): ClientOf {
-  const trusted = new BlockList()
-  for (const [address = '', bits] of proxies.map(proxy => proxy.split('/')))
-    trusted.addSubnet(address, Number(bits ?? (isIP(address) === 6 ? 128 : 32)), familyOf(address))
-  const isProxy = (address: string): boolean =>
-    isIP(address) !== 0 && trusted.check(address, familyOf(address))
+  const isProxy = amongProxies(proxies)
   return (host, firstBytes) => {
     const head =
       Buffer.from(firstBytes.subarray(0, headBytesMax))
@@ -37,12 +33,20 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
   }
 }
 
+/** Returns a test of whether an address is one of these proxies. */
+export function amongProxies(proxies: readonly string[]): (address: string) => boolean {
+  const trusted = new BlockList()
+  for (const [address = '', bits] of proxies.map(proxy => proxy.split('/')))
+    trusted.addSubnet(address, Number(bits ?? (isIP(address) === 6 ? 128 : 32)), familyOf(address))
+  return address => isIP(address) !== 0 && trusted.check(address, familyOf(address))
+}
+
 /**
  * Some proxies, such as Azure's Application Gateway, add the client's port: `192.0.2.1:4711` or
  * `[2001:db8::1]:4711`. One that listens for IPv6 too writes `::ffff:192.0.2.1`, by which all
  * visitors with IPv4 would count as one network.
  */
-function addressOf(hop: string): string {
+export function addressOf(hop: string): string {
   return hop
     .trim()
     .replace(/^(?:([\d.]+)|\[(.+)\])(?::\d+)?$/, '$1$2')

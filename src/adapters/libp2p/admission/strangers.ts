@@ -242,7 +242,7 @@ function socketOf(address: string, port: number): string {
  * Groups IPv6 addresses by their /64 prefix, because one user has the whole network. IPv4
  * addresses, also IPv4-mapped ones, count individually.
  */
-function networkOf(address: string): string {
+export function networkOf(address: string): string {
   if (!address.includes(':') || address.startsWith('::')) return address
   const [start = [], end] = address.split('::').map(part => part.split(':'))
   const gap = end === undefined ? 0 : 8 - start.length - end.length

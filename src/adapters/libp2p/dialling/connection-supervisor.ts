@@ -64,6 +64,8 @@ interface Target {
   readonly key: string
   peer: PeerId | undefined
   addresses: readonly string[]
+  /** Its addresses at the relays that are no members, while it is there. */
+  announced: readonly string[]
   isJoin: boolean
   isWanted: boolean
   wasConnected: boolean
@@ -138,7 +140,26 @@ export class ConnectionSupervisor {
     const before = [...this.#targets.values()].filter(target => target.isWanted)
     for (const target of before) target.isWanted = false
     for (const { peer, addresses } of peers.slice(0, membersMax)) this.#wantOne(peer, addresses)
-    for (const target of before) if (!target.isWanted && !target.isJoin) this.#forget(target)
+    for (const target of before) this.#forgetIfUnused(target)
+    this.#run()
+  }
+
+  /**
+   * Sets the addresses at which relays have announced a peer. It is dialled whether or not it is
+   * wanted: it may belong to a ring that was founded apart from this one.
+   */
+  announce(peer: PeerId, addresses: readonly string[], isNewcomer: boolean): void {
+    const target = this.#target(peer, peer)
+    const isBack = addresses.length > target.announced.length
+    if (target.announced.length === 0 && this.#reach(target) === 'not') target.attempt?.abort(moved)
+    target.announced = addresses
+    if (isBack) {
+      // A newcomer dials first, because it paces its dials. Here everybody would dial it at once.
+      const waitMs = isNewcomer ? courtesyMs * (3 + 2 * this.#options.fraction()) : 0
+      target.failures = 0
+      target.dueMs = Math.max(this.#options.clock.monotonicMs() + waitMs, target.punishedUntilMs)
+    }
+    this.#forgetIfUnused(target)
     this.#run()
   }
 
@@ -234,6 +255,7 @@ export class ConnectionSupervisor {
       key,
       peer,
       addresses: [],
+      announced: [],
       isJoin: false,
       isWanted: false,
       wasConnected: false,
@@ -246,7 +268,8 @@ export class ConnectionSupervisor {
     return target
   }
 
-  #forget(target: Target): void {
+  #forgetIfUnused(target: Target): void {
+    if (target.isWanted || target.isJoin || target.announced.length > 0) return
     target.attempt?.abort()
     this.#targets.delete(target.key)
   }
@@ -305,7 +328,7 @@ export class ConnectionSupervisor {
   #needsDial(target: Target): boolean {
     return (
       target.attempt === undefined &&
-      target.addresses.length > 0 &&
+      target.addresses.length + target.announced.length > 0 &&
       this.#canImprove(target) &&
       !this.#isSpare(target)
     )
@@ -348,7 +371,7 @@ export class ConnectionSupervisor {
       const isKnown = target.peer === undefined || target.key === target.peer
       target.peer = await this.#options.dial(
         isKnown ? target.peer : undefined,
-        target.addresses,
+        [...target.announced, ...target.addresses],
         present,
         attempt.signal,
         target.failures

@@ -22,6 +22,8 @@ export interface DialContext {
   mayDial(address: ParsedAddress): boolean
   /** True for a relay to which there is a direct session. */
   isConnected(peer: PeerId): boolean
+  /** True for a circuit to a peer that its relay has announced. @default false */
+  isAnnounced?(address: ParsedAddress): boolean
 }
 
 const webRtcTries = 4
@@ -47,9 +49,7 @@ export function dialPlan(
   const usable = parsed.filter(
     address => isUsable(address, peer, context) && isBetter(reachOf(address), present)
   )
-  const ordered = inDialOrder(usable).toSorted(
-    (a, b) => viaStranger(a, context) - viaStranger(b, context)
-  )
+  const ordered = inDialOrder(usable).toSorted((a, b) => rank(a, context) - rank(b, context))
   return withoutDelay(withoutTwins(ordered).flatMap(triesOf)).slice(0, triesMax)
 }
 
@@ -65,7 +65,9 @@ function isUsable(address: ParsedAddress, peer: PeerId | undefined, context: Dia
   return relayIsThere || context.mayDial(address)
 }
 
-function viaStranger(address: ParsedAddress, context: DialContext): number {
+/** An announced peer is known to be there, while each of its addresses behind a NAT would time out. */
+function rank(address: ParsedAddress, context: DialContext): number {
+  if (context.isAnnounced?.(address) === true) return -1
   return address.relay !== undefined && !context.isConnected(address.relay) ? 1 : 0
 }
 

@@ -52,6 +52,8 @@ export interface DiallerOptions {
   isReturning?(): boolean
   /** True for a client that has nothing to send. */
   canWait?(): boolean
+  /** True for a relay that is no member. */
+  isRendezvous?(relay: PeerId | undefined): boolean
   session(connectionId: string): Session | undefined
   reach(peer: PeerId): Reach
   /** Another process answered with this peer's own identity. */
@@ -116,7 +118,9 @@ export class Dialler {
     this.#context = {
       self: needs.self,
       mayDial: address => this.#barrier(address) === undefined,
-      isConnected: relay => isBetter(needs.reach(relay), 'relayed')
+      isConnected: relay =>
+        needs.isRendezvous?.(relay) === true || isBetter(needs.reach(relay), 'relayed'),
+      isAnnounced: ({ relay, relayed }) => relayed && needs.isRendezvous?.(relay) === true
     }
   }
 
@@ -326,7 +330,9 @@ export class Dialler {
     const connection = await host
       .dial(attempt.address.multiaddr, {
         signal: AbortSignal.any([cancelled, timeout.signal]),
-        force: isUpgrade
+        // When two peers dial each other through one relay, both circuits have the same address.
+        // Without `force`, libp2p aborts the outbound one at each end, and none is left.
+        force: isUpgrade || attempt.address.relayed
       })
       .catch((error: unknown) => {
         throw timeout.signal.aborted

@@ -15,7 +15,7 @@ import type { SessionTable } from '../sessions/session-table.ts'
 /** Timeout of an on-demand dial. */
 const demandDialMs = 10_000
 /** Connections that are left free for newcomers. */
-const spareConnections = 8
+export const spareConnections = 8
 
 export interface DistantPeersParts {
   readonly clock: Clock
@@ -24,8 +24,8 @@ export interface DistantPeersParts {
   readonly connectionsMax: number
   /** Addresses of a distant peer; `undefined` for all others. */
   addresses(peer: PeerId): readonly string[] | undefined
-  /** True for a relay that forwards for this peer. */
-  isRelay(peer: PeerId): boolean
+  /** True for a peer whose connection stays, such as a relay that forwards for this peer. */
+  isKept(peer: PeerId): boolean
   unreachable(peer: PeerId): void
 }
 
@@ -76,7 +76,7 @@ export class DistantPeers {
     return (
       (isOpener || isScarce) &&
       this.#parts.addresses(peer) !== undefined &&
-      !this.#parts.isRelay(peer)
+      !this.#parts.isKept(peer)
     )
   }
 

@@ -105,7 +105,7 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
 }
 
 /** Only Node.js tells why a request failed. In a page, the console does. */
-function unanswered(url: URL, cause: unknown): PeerListError {
+export function unanswered(url: URL, cause: unknown): PeerListError {
   const code = String(
     (cause as { readonly cause?: { readonly code?: unknown } } | undefined)?.cause?.code
   )
@@ -147,7 +147,7 @@ export function webSocketAddress({ protocol, hostname, port }: URL): string {
 }
 
 /** The body, or nothing if it is too long. */
-async function boundedText({ body }: Response): Promise<string> {
+export async function boundedText({ body }: Response): Promise<string> {
   if (body === null) return ''
   const reader = body.getReader()
   const parts: BlobPart[] = []

@@ -10,7 +10,13 @@
  */
 import type { Writer } from '../../../core/bytes/codec.ts'
 import type { PeerId } from '../../../core/identifiers.ts'
-import type { ConnectionInfo, Lane, Obstacle, WantedPeer } from '../../../ports/network.ts'
+import type {
+  ConnectionInfo,
+  Lane,
+  Obstacle,
+  RelayStatus,
+  WantedPeer
+} from '../../../ports/network.ts'
 import { envelopeIn } from '../../../protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
 import type { ForwardingParts, ForwardingRole, PeerHandlers } from './parts.ts'
@@ -111,6 +117,10 @@ export class ForwardingNetwork implements JoiningNetwork {
       this.#network.obstacle?.(target) ??
       this.#network.obstacle?.(this.#role?.standIn?.(target) ?? target)
     )
+  }
+
+  relays(): readonly RelayStatus[] {
+    return this.#network.relays?.() ?? []
   }
 
   redial(): void {

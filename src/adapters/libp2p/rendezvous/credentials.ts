@@ -1,0 +1,57 @@
+/**
+ * How a peer proves at a relay that it has its key and the cluster's secret, and reveals neither.
+ * Each secret has a topic, which is a key pair. While a secret is rotated, a peer is in two topics.
+ */
+import { hmac } from '@noble/hashes/hmac.js'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { toHex } from '../../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../core/bytes/codec.ts'
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Identity } from '../../../ports/identity.ts'
+import { ed25519Identity } from '../../identity/ed25519-identity.ts'
+import { signedBytes, type Arrival, type Registration } from './wire.ts'
+
+interface Topic {
+  readonly key: Identity
+  voucherOf(peer: PeerId): string
+}
+
+export class Credentials {
+  readonly #self: Identity
+  readonly #topics: readonly Topic[]
+
+  constructor(seed: Uint8Array, clusterKeys: readonly Identity[]) {
+    this.#self = ed25519Identity(seed)
+    this.#topics = clusterKeys.map(topicOf)
+  }
+
+  registration(nonce: string, url: string, offersWebRtc: boolean): Registration {
+    const peer = this.#self.peerId
+    const signed = signedBytes(nonce, peer, url)
+    const topics = this.#topics.map(topic => ({
+      topic: topic.key.peerId,
+      signature: toHex(topic.key.sign(signed)),
+      voucher: topic.voucherOf(peer)
+    }))
+    const signature = toHex(this.#self.sign(signed))
+    return { type: 'register', peer, url, offersWebRtc, signature, topics }
+  }
+
+  /** Without this check, a relay could announce a peer of its own, and would be sent a hello. */
+  isGenuine({ peer, voucher }: Arrival): boolean {
+    return (
+      peer !== this.#self.peerId && this.#topics.some(topic => topic.voucherOf(peer) === voucher)
+    )
+  }
+}
+
+/** The cluster's own key is no topic: it signs tickets, so it must sign nothing that a relay chose. */
+function topicOf(clusterKey: Identity): Topic {
+  // Ed25519 is deterministic, so every peer gets this signature. It is never sent.
+  const root = clusterKey.sign(encodeUtf8('dynamesh relay topic 1'))
+  const derive = (purpose: string): Uint8Array => hmac(sha256, root, encodeUtf8(purpose))
+  return {
+    key: ed25519Identity(derive('key')),
+    voucherOf: peer => toHex(derive(`voucher of ${peer}`))
+  }
+}

@@ -1,0 +1,52 @@
+/** A WebSocket does not say why it has failed to open, so the relay's health route is asked. */
+import type { Clock } from '../../../ports/clock.ts'
+import type { Obstacle } from '../../../ports/network.ts'
+import { unreadList } from '../dialling/obstacles.ts'
+import { boundedText, unanswered } from '../dialling/peer-list.ts'
+import { relayService } from './wire.ts'
+
+const timeoutMs = 5000
+const upgradeAdvice =
+  "A proxy must pass on Upgrade and Connection over HTTP/1.1, and a page's CSP must allow the WebSocket."
+
+/** Never rejects. `relay` ends with a slash. */
+export async function diagnose(
+  relay: string,
+  clock: Clock,
+  stopped: AbortSignal
+): Promise<Obstacle> {
+  const url = new URL('health', relay)
+  const late = new AbortController()
+  const cancelTimeout = clock.schedule(timeoutMs, () => late.abort())
+  try {
+    const signal = AbortSignal.any([stopped, late.signal])
+    const response = await fetch(url, { cache: 'no-store', redirect: 'manual', signal })
+    return obstacleOf(relay, response.status, await boundedText(response))
+  } catch (error) {
+    return unreadList(unanswered(new URL(relay), error))
+  } finally {
+    cancelTimeout()
+  }
+}
+
+function obstacleOf(relay: string, status: number, body: string): Obstacle {
+  if (status >= 500)
+    return {
+      reason: 'no-answer',
+      message: `${relay} answers with status ${status}. Check that the relay runs behind its proxy.`
+    }
+  return isRelayHealth(body)
+    ? { reason: 'no-upgrade', message: `The relay runs, but no WebSocket opens. ${upgradeAdvice}` }
+    : {
+        reason: 'wrong-path',
+        message: `A server answers at ${relay}, but no relay. Check the URL. ${upgradeAdvice}`
+      }
+}
+
+function isRelayHealth(body: string): boolean {
+  try {
+    return (JSON.parse(body) as { readonly service?: unknown }).service === relayService
+  } catch {
+    return false
+  }
+}

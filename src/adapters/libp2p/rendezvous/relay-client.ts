@@ -1,0 +1,138 @@
+/** Stays registered at one relay: reconnects with backoff, and knows why it is not connected. */
+import { encodeUtf8 } from '../../../core/bytes/codec.ts'
+import { sha256 } from '../../../core/bytes/hash.ts'
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Logger } from '../../../ports/logger.ts'
+import type { Obstacle, RelayStatus } from '../../../ports/network.ts'
+import { peerIdOf } from '../../identity/ed25519-identity.ts'
+import { backoffMs, peerListBackoff, upgradeBackoff } from '../dialling/backoff.ts'
+import { webSocketAddress } from '../dialling/peer-list.ts'
+import { diagnose } from './diagnosis.ts'
+import { RelaySocket, type RelaySocketOptions } from './relay-socket.ts'
+
+export interface RelayClientOptions extends RelaySocketOptions {
+  readonly logger: Logger | undefined
+  fraction(): number
+  /** Why this platform may not open a WebSocket to an address. */
+  barrier(address: string): Obstacle | undefined
+}
+
+/** A connection that has lasted this long resets the backoff. */
+const steadyMs = 10_000
+/** A restart of the relay takes fewer attempts than this, and is worth no warning. */
+const quietFailuresMax = 5
+
+export class RelayClient {
+  /** libp2p's addresses name a relay by a peer id. This relay has no key, so its URL is hashed. */
+  readonly id: PeerId
+  readonly #givenUrl: string
+  /** It ends with a slash, as the `location` of a proxy does. */
+  readonly #url: string
+  readonly #address: string
+  readonly #options: RelayClientOptions
+  #socket: RelaySocket | undefined
+  #running: AbortController | undefined
+  #obstacle: Obstacle | undefined
+  #warnedOf: Obstacle['reason'] | undefined
+  #failures = 0
+  #endBackoff: () => void = () => {}
+
+  constructor(url: string, options: RelayClientOptions) {
+    this.#givenUrl = url
+    this.#url = new URL(url).href.replace(/\/*$/, '/')
+    this.#options = options
+    this.id = peerIdOf(sha256(encodeUtf8(this.#url)))
+    this.#address = `${webSocketAddress(new URL(url))}/p2p/${this.id}`
+  }
+
+  /** `undefined` while this peer is not registered. */
+  get socket(): RelaySocket | undefined {
+    return this.#socket?.isRegistered === true ? this.#socket : undefined
+  }
+
+  get status(): RelayStatus {
+    const connected = this.socket !== undefined
+    return { url: this.#givenUrl, connected, obstacle: connected ? undefined : this.#obstacle }
+  }
+
+  circuitAddress(peer: PeerId): string {
+    return `${this.#address}/p2p-circuit/p2p/${peer}`
+  }
+
+  /** None for a peer that is not at the relay. */
+  addressesOf(peer: PeerId): readonly string[] {
+    const arrival = this.socket?.peers.get(peer)
+    if (arrival === undefined) return []
+    const webRtc = arrival.offersWebRtc ? [`${this.#address}/p2p-circuit/webrtc/p2p/${peer}`] : []
+    return [this.circuitAddress(peer), ...webRtc]
+  }
+
+  start(): void {
+    if (this.#running !== undefined) return
+    this.#running = new AbortController()
+    this.#failures = 0
+    this.#obstacle = this.#options.barrier(this.#address)
+    if (this.#obstacle === undefined) void this.#stayConnected(this.#running.signal)
+    else this.#warn(this.#obstacle)
+  }
+
+  stop(): void {
+    this.#running?.abort()
+    this.#running = undefined
+    this.#socket?.close()
+    this.#endBackoff()
+  }
+
+  /** The network has changed: tests the connection, or skips the backoff. */
+  recheck(): void {
+    this.#failures = 0
+    this.#socket?.doubt()
+    this.#endBackoff()
+  }
+
+  async #stayConnected(stopped: AbortSignal): Promise<void> {
+    while (!stopped.aborted) {
+      const obstacle =
+        (await this.#connect()) ?? (await diagnose(this.#url, this.#options.clock, stopped))
+      if (!stopped.aborted) await this.#backOff(obstacle)
+    }
+  }
+
+  /** Resolves when the connection has ended, as {@link RelaySocket.ended} does. */
+  async #connect(): Promise<Obstacle | undefined> {
+    const { clock } = this.#options
+    const startMs = clock.monotonicMs()
+    try {
+      this.#socket = new RelaySocket(this.#url, this.#options)
+    } catch {
+      // Some browsers throw where a CSP forbids the WebSocket.
+      return undefined
+    }
+    const obstacle = await this.#socket.ended
+    if (obstacle !== undefined && clock.monotonicMs() - startMs >= steadyMs) {
+      this.#failures = 0
+      this.#warnedOf = undefined
+    }
+    return obstacle
+  }
+
+  async #backOff(obstacle: Obstacle): Promise<void> {
+    const isRefused = obstacle.reason === 'refused'
+    this.#obstacle = obstacle
+    if (++this.#failures > quietFailuresMax || isRefused) this.#warn(obstacle)
+    const backoff = isRefused ? upgradeBackoff : peerListBackoff
+    const delayMs = backoffMs(backoff, this.#failures, this.#options.fraction())
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#endBackoff = resolve
+    await promise.finally(this.#options.clock.schedule(delayMs, resolve))
+  }
+
+  #warn({ reason, message }: Obstacle): void {
+    if (this.#warnedOf === reason) return
+    this.#warnedOf = reason
+    this.#options.logger?.warn('a relay cannot be used', {
+      address: this.#givenUrl,
+      reason: message
+    })
+  }
+}

@@ -1,0 +1,171 @@
+/** One WebSocket to a relay, from its registration to its end, with the circuits that it carries. */
+import type { AbstractMultiaddrConnectionInit } from '@libp2p/utils'
+import type { PeerId } from '../../../core/identifiers.ts'
+import { membersMax, relayCircuitsMax } from '../../../core/limits.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Obstacle } from '../../../ports/network.ts'
+import { printable } from '../../../support/escape.ts'
+import { patientDialMs } from '../dialling/dial-plan.ts'
+import { refusal } from '../dialling/obstacles.ts'
+import { Heartbeat } from '../sessions/heartbeat.ts'
+import { Circuit } from './circuit.ts'
+import type { Credentials } from './credentials.ts'
+import { headerBytes, parseMessage, relayVersion, type Arrival, type RelayMessage } from './wire.ts'
+
+export interface RelaySocketOptions {
+  readonly clock: Clock
+  readonly credentials: Credentials
+  readonly offersWebRtc: boolean
+  describeCircuit(peer: PeerId): Pick<AbstractMultiaddrConnectionInit, 'remoteAddr' | 'log'>
+  /** A peer has come or gone. A newcomer is one that has come after this peer. */
+  changed(peer: PeerId, isNewcomer: boolean): void
+  accepted(circuit: Circuit, peer: PeerId): void
+}
+
+const lost: Obstacle = { reason: 'no-answer', message: 'The connection to the relay was lost.' }
+const foreign: Obstacle = {
+  reason: 'wrong-path',
+  message: 'What answers there is no dynamesh relay of a version that this peer knows.'
+}
+
+export class RelaySocket {
+  /** The other peers of this peer's topics that are at the relay now. */
+  readonly peers: Map<PeerId, Arrival> = new Map()
+  readonly #url: string
+  readonly #options: RelaySocketOptions
+  readonly #socket: WebSocket
+  readonly #circuits = new Map<number, Circuit>()
+  readonly #end = Promise.withResolvers<Obstacle | undefined>()
+  readonly #cancelTimeout: () => void
+  #state: 'opening' | 'registering' | 'registered' | 'closed' = 'opening'
+  #heartbeat: Heartbeat | undefined
+  #lastCircuit = -1
+
+  constructor(url: string, options: RelaySocketOptions) {
+    this.#url = url
+    this.#options = options
+    this.#socket = new WebSocket(url.replace(/^http/, 'ws'))
+    this.#socket.binaryType = 'arraybuffer'
+    this.#socket.addEventListener('message', ({ data }) => this.#read(data as string | ArrayBuffer))
+    for (const event of ['close', 'error']) this.#socket.addEventListener(event, () => this.close())
+    this.#cancelTimeout = options.clock.schedule(patientDialMs, () => this.close())
+  }
+
+  get isRegistered(): boolean {
+    return this.#state === 'registered'
+  }
+
+  /** Resolves with why the socket has ended, or with `undefined` if the relay has never spoken. */
+  get ended(): Promise<Obstacle | undefined> {
+    return this.#end.promise
+  }
+
+  /** The circuit takes bytes at once. If the peer has just gone, the relay closes the circuit. */
+  open(peer: PeerId): Circuit {
+    this.#lastCircuit += 2
+    this.#send({ type: 'open', circuit: this.#lastCircuit, peer })
+    return this.#addCircuit(this.#lastCircuit, peer, 'outbound')
+  }
+
+  /** The socket may have died unnoticed, so it is pinged fast until the relay answers. */
+  doubt(): void {
+    this.#heartbeat?.doubt()
+  }
+
+  close(obstacle?: Obstacle): void {
+    if (this.#state === 'closed') return
+    this.#end.resolve(obstacle ?? (this.#state === 'opening' ? undefined : lost))
+    this.#state = 'closed'
+    this.#cancelTimeout()
+    this.#heartbeat?.stop()
+    this.#socket.close()
+    for (const peer of this.peers.keys()) this.#left(peer)
+    for (const circuit of this.#circuits.values()) circuit.onTransportClosed()
+  }
+
+  #send(message: RelayMessage | Uint8Array<ArrayBuffer>): void {
+    if (this.#socket.readyState === WebSocket.OPEN)
+      this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message))
+  }
+
+  #read(data: string | ArrayBuffer): void {
+    if (this.#state === 'closed') return
+    this.#heartbeat?.heard()
+    if (typeof data === 'string') return this.#handle(parseMessage(data))
+    if (data.byteLength < headerBytes) return this.close(foreign)
+    this.#circuits.get(new DataView(data).getUint32(0))?.received(new Uint8Array(data, headerBytes))
+  }
+
+  #handle(message: RelayMessage | undefined): void {
+    if (message === undefined) return this.close(foreign)
+    switch (message.type) {
+      case 'challenge':
+        return this.#register(message.version, message.nonce)
+      case 'registered':
+        return this.#registered()
+      case 'refused':
+        return this.close(refusal(printable(message.message)))
+      case 'arrived':
+        return this.#arrived(message)
+      case 'left':
+        return this.#left(message.peer)
+      case 'open':
+        return this.#accept(message.circuit, message.peer)
+      case 'credit':
+        return this.#circuits.get(message.circuit)?.credited(message.bytes)
+      case 'close':
+        return this.#circuits.get(message.circuit)?.onTransportClosed()
+      case 'ping':
+        return this.#send({ type: 'pong' })
+      case 'pong':
+        return
+      case 'register':
+        return this.close(foreign)
+    }
+  }
+
+  #register(version: number, nonce: string): void {
+    if (this.#state !== 'opening' || version !== relayVersion) return this.close(foreign)
+    this.#state = 'registering'
+    this.#send(this.#options.credentials.registration(nonce, this.#url, this.#options.offersWebRtc))
+  }
+
+  #registered(): void {
+    if (this.#state !== 'registering') return this.close(foreign)
+    this.#state = 'registered'
+    this.#cancelTimeout()
+    this.#heartbeat = new Heartbeat({
+      clock: this.#options.clock,
+      isDialler: true,
+      afterTurn: run => run(),
+      ping: () => this.#send({ type: 'ping' }),
+      silent: () => this.close()
+    })
+    for (const peer of this.peers.keys()) this.#options.changed(peer, false)
+  }
+
+  #arrived(arrival: Arrival): void {
+    if (this.peers.size >= membersMax || !this.#options.credentials.isGenuine(arrival)) return
+    this.peers.set(arrival.peer, arrival)
+    if (this.isRegistered) this.#options.changed(arrival.peer, true)
+  }
+
+  #left(peer: PeerId): void {
+    if (this.peers.delete(peer)) this.#options.changed(peer, false)
+  }
+
+  #accept(circuit: number, peer: PeerId): void {
+    if (circuit % 2 !== 0 || this.#circuits.has(circuit)) return this.close(foreign)
+    if (!this.peers.has(peer) || this.#circuits.size >= relayCircuitsMax)
+      return this.#send({ type: 'close', circuit })
+    this.#options.accepted(this.#addCircuit(circuit, peer, 'inbound'), peer)
+  }
+
+  #addCircuit(number: number, peer: PeerId, direction: Circuit['direction']): Circuit {
+    const init = { ...this.#options.describeCircuit(peer), direction }
+    const circuit = new Circuit(number, message => this.#send(message), init)
+    circuit.addEventListener('close', () => this.#circuits.delete(number))
+    this.#circuits.set(number, circuit)
+    return circuit
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * The peer's side of `dynamesh relay`: who is at the relays, and a libp2p transport to those peers.
+ *
+ * Such a relay is no libp2p peer, so it can open no protocol here. The addresses that lead through
+ * it are in no member record. Each peer makes them from the arrivals that the relay pushes, so they
+ * are never stale, and a member who is away is not dialled.
+ */
+import {
+  transportSymbol,
+  type ComponentLogger,
+  type Connection,
+  type DialTransportOptions,
+  type Upgrader
+} from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { assert, StoreError } from '../../../core/errors.ts'
+import type { PeerId } from '../../../core/identifiers.ts'
+import type { Obstacle, RelayStatus } from '../../../ports/network.ts'
+import { parseAddress } from '../addresses.ts'
+import { handshakeMs } from '../admission/strangers.ts'
+import type { MeshNeeds, Rendezvous, TransportFactory } from '../transport-set.ts'
+import type { Circuit } from './circuit.ts'
+import { Credentials } from './credentials.ts'
+import { RelayClient } from './relay-client.ts'
+
+interface Components {
+  readonly upgrader: Upgrader
+  readonly logger: ComponentLogger
+}
+
+export class RelayRendezvous implements Rendezvous {
+  readonly #clients: readonly RelayClient[]
+  #components: Components | undefined
+
+  constructor(needs: MeshNeeds) {
+    const credentials = new Credentials(needs.seed, needs.clusterKeys ?? [])
+    const clients = (needs.relays ?? []).map(url => this.#createClient(url, credentials, needs))
+    // Two spellings of one URL would keep replacing each other's registration.
+    this.#clients = [...new Map(clients.map(client => [client.id, client])).values()]
+  }
+
+  readonly transport: TransportFactory = components => {
+    this.#components = components
+    return {
+      [transportSymbol]: true,
+      [Symbol.toStringTag]: 'dynamesh/relay',
+      dialFilter: addresses =>
+        addresses.filter(address => {
+          const parsed = parseAddress(address.toString())
+          return parsed?.relayed === true && this.isRelay(parsed.relay)
+        }),
+      dial: (address, options) => this.#dial(address, options),
+      listenFilter: () => [],
+      createListener: () => {
+        throw new StoreError('ERR_LISTEN', 'A relay is named in the option relays.')
+      }
+    }
+  }
+
+  start(): void {
+    for (const client of this.#clients) client.start()
+  }
+
+  stop(): void {
+    for (const client of this.#clients) client.stop()
+  }
+
+  recheck(): void {
+    for (const client of this.#clients) client.recheck()
+  }
+
+  isRelay(id: PeerId | undefined): boolean {
+    return this.#clients.some(client => client.id === id)
+  }
+
+  addressesOf(peer: PeerId): readonly string[] {
+    return this.#clients.flatMap(client => client.addressesOf(peer))
+  }
+
+  isAmongFew(peer: PeerId, countMax: number): boolean {
+    return (
+      this.#clients.every(({ socket }) => (socket?.peers.size ?? 0) <= countMax) &&
+      this.#clients.some(({ socket }) => socket?.peers.has(peer) === true)
+    )
+  }
+
+  statuses(): readonly RelayStatus[] {
+    return this.#clients.map(client => client.status)
+  }
+
+  obstacle(peer: PeerId, dialled: Obstacle | undefined): Obstacle | undefined {
+    if (dialled?.reason === 'refused') return dialled
+    if (this.addressesOf(peer).length > 0)
+      return dialled && { reason: 'no-answer', message: 'It is at a relay, but does not answer.' }
+    const message = this.#clients.some(({ socket }) => socket !== undefined)
+      ? 'It is at no relay that this peer reaches: it was closed, or is offline.'
+      : 'This peer reaches no relay, so it cannot tell whether the other is online.'
+    return { reason: 'no-relay', message }
+  }
+
+  get #host(): Components {
+    assert(this.#components !== undefined, 'the host is made before the rendezvous starts')
+    return this.#components
+  }
+
+  #createClient(url: string, credentials: Credentials, needs: MeshNeeds): RelayClient {
+    const client: RelayClient = new RelayClient(url, {
+      clock: needs.clock,
+      logger: needs.logger,
+      fraction: needs.fraction,
+      credentials,
+      offersWebRtc: needs.listen.includes('/webrtc'),
+      barrier: text => {
+        const address = parseAddress(text)
+        return address && needs.transports.barrier(address, true)
+      },
+      describeCircuit: peer => ({
+        remoteAddr: multiaddr(client.circuitAddress(peer)),
+        log: this.#host.logger.forComponent('dynamesh:circuit')
+      }),
+      changed: (peer, isNewcomer) => needs.announced(peer, this.addressesOf(peer), isNewcomer),
+      accepted: (circuit, peer) => void this.#accept(circuit, peer)
+    })
+    return client
+  }
+
+  async #dial(address: Multiaddr, options: DialTransportOptions): Promise<Connection> {
+    const { relay, peer } = parseAddress(address.toString()) ?? {}
+    const socket = this.#clients.find(({ id }) => id === relay)?.socket
+    if (peer === undefined || socket?.peers.has(peer) !== true)
+      throw new StoreError('ERR_NETWORK', 'The peer is not at the relay.')
+    const circuit = socket.open(peer)
+    try {
+      return await options.upgrader.upgradeOutbound(circuit, options)
+    } catch (error) {
+      circuit.abort(handshakeFailed())
+      socket.doubt()
+      throw error
+    }
+  }
+
+  async #accept(circuit: Circuit, peer: PeerId): Promise<void> {
+    try {
+      // Noise then fails unless the other end has the key of the peer that the relay has named.
+      const options = {
+        remotePeer: peerIdFromString(peer),
+        signal: AbortSignal.timeout(handshakeMs)
+      }
+      await this.#host.upgrader.upgradeInbound(circuit, options)
+    } catch {
+      circuit.abort(handshakeFailed())
+    }
+  }
+}
+
+function handshakeFailed(): StoreError {
+  return new StoreError('ERR_NETWORK', 'The handshake on a circuit has failed.')
+}

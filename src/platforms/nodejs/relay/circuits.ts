@@ -1,0 +1,83 @@
+/** The circuits of one connection at a relay. Each is joined to a circuit of another connection. */
+import {
+  headerBytes,
+  windowBytes,
+  type RelayMessage
+} from '../../../adapters/libp2p/rendezvous/wire.ts'
+import type { PeerId } from '../../../core/identifiers.ts'
+import { relayCircuitsMax, relayCircuitsOfPairMax } from '../../../core/limits.ts'
+
+interface Route {
+  readonly to: Circuits
+  /** The number that the circuit has at the other connection. */
+  readonly circuit: number
+  /** What this end may still send. */
+  creditBytes: number
+}
+
+/** A method returns false if the peer has broken the protocol. A circuit may just have closed. */
+export class Circuits {
+  readonly #send: (message: RelayMessage | Uint8Array) => void
+  readonly #routes = new Map<number, Route>()
+  #lastCircuit = 0
+
+  constructor(send: (message: RelayMessage | Uint8Array) => void) {
+    this.#send = send
+  }
+
+  get size(): number {
+    return this.#routes.size
+  }
+
+  open(circuit: number, from: PeerId, to: Circuits | undefined): boolean {
+    if (circuit % 2 === 0 || this.#routes.has(circuit)) return false
+    if (to === undefined || !this.#hasRoomFor(to)) this.#send({ type: 'close', circuit })
+    else {
+      to.#lastCircuit = (to.#lastCircuit + 2) >>> 0
+      this.#routes.set(circuit, { to, circuit: to.#lastCircuit, creditBytes: windowBytes })
+      to.#routes.set(to.#lastCircuit, { to: this, circuit, creditBytes: windowBytes })
+      to.#send({ type: 'open', circuit: to.#lastCircuit, peer: from })
+    }
+    return true
+  }
+
+  forward(frame: Buffer): boolean {
+    if (frame.length < headerBytes) return false
+    const route = this.#routes.get(frame.readUInt32BE(0))
+    if (route === undefined) return true
+    route.creditBytes -= frame.length - headerBytes
+    if (route.creditBytes < 0) return false
+    // While it waits to be sent, the frame itself would keep all of the socket's read buffer alive.
+    const copy = Buffer.alloc(frame.length, frame)
+    copy.writeUInt32BE(route.circuit, 0)
+    route.to.#send(copy)
+    return true
+  }
+
+  credit(circuit: number, bytes: number): boolean {
+    const route = this.#routes.get(circuit)
+    const back = route && route.to.#routes.get(route.circuit)
+    if (route === undefined || back === undefined) return true
+    back.creditBytes += bytes
+    if (back.creditBytes > windowBytes) return false
+    route.to.#send({ type: 'credit', circuit: route.circuit, bytes })
+    return true
+  }
+
+  close(circuit: number): void {
+    const route = this.#routes.get(circuit)
+    if (route === undefined) return
+    this.#routes.delete(circuit)
+    route.to.#routes.delete(route.circuit)
+    route.to.#send({ type: 'close', circuit: route.circuit })
+  }
+
+  closeAll(): void {
+    for (const circuit of this.#routes.keys()) this.close(circuit)
+  }
+
+  #hasRoomFor(other: Circuits): boolean {
+    const ofPair = [...this.#routes.values()].filter(({ to }) => to === other).length
+    return ofPair < relayCircuitsOfPairMax && Math.max(this.size, other.size) < relayCircuitsMax
+  }
+}
