@@ -16,6 +16,7 @@ export {
   useActions,
   useEntries,
   useEntry,
+  useGroup,
   usePresence,
   useRefused,
   useStopped,

@@ -102,6 +102,8 @@ import { OptionReader } from '../support/option-reader.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
+import type { GroupState } from './api/group.ts'
+import { groupState } from './mirror/group-state.ts'
 
 export class PublicPeer extends EventTarget implements Peer {
   readonly #link: Link
@@ -111,6 +113,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #batchParts: BatchParts
   readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
+  #group: Live<GroupState> | undefined
   #offline: Live<OfflineState> | undefined
 
   constructor(link: Link) {
@@ -326,6 +329,10 @@ export class PublicPeer extends EventTarget implements Peer {
 
   offline(): Live<OfflineState> {
     return (this.#offline ??= offlineState(this.#link))
+  }
+
+  group(): Live<GroupState> {
+    return (this.#group ??= groupState(this.#link))
   }
 
   members(): readonly MemberInfo[] {

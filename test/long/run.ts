@@ -23,6 +23,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'stories/run.ts',
     shows: 'long outages during ring changes lose no acknowledged write'
   },
+  friends: {
+    script: '../simulated/friends/run.ts',
+    shows: 'browsers alone keep a list, however their users come and go'
+  },
   rules: {
     script: '../simulated/rules/run.ts',
     shows: 'actions, agree and derived lists keep their promises under faults'

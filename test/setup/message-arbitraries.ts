@@ -265,7 +265,8 @@ export const messagesByType: {
     last: value,
     isEnd: fc.boolean(),
     version: fc.nat(),
-    check: fc.nat()
+    check: fc.nat(),
+    isOrphaned: fc.boolean()
   }),
   'list-changed': fc.record({
     type: fc.constant('list-changed'),
@@ -386,7 +387,8 @@ export const messagesByType: {
   'transfer-done': fc.record({
     type: fc.constant('transfer-done'),
     rings: bothRings,
-    lacking: peers
+    lacking: peers,
+    unreceived: partitions
   }),
   'fetch-range': fc.record({
     type: fc.constant('fetch-range'),
@@ -404,7 +406,8 @@ export const messagesByType: {
     status,
     entries: fc.array(entry, { maxLength: 3 }),
     isEnd: fc.boolean(),
-    hasGaps: fc.boolean()
+    hasGaps: fc.boolean(),
+    isOrphaned: fc.boolean()
   }),
   cutoffs: fc.record({
     type: fc.constant('cutoffs'),

@@ -14,6 +14,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/collections/json-codec.ts'
 import { backoffMs, pause, type Surroundings } from '../../support/surroundings.ts'
 import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 export interface State {
   readonly promised: Ballot
@@ -58,7 +59,14 @@ const codec = json<unknown>()
 const authors = new WeakMap<object, string>()
 const backoff = { firstMs: 20, longestMs: 2000 }
 
+/** @throws `ERR_OPTIONS` with full replication */
 export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
+  if (isFullyReplicated(peer.ring()))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "This needs a majority of the owners, but with replicas: 'all' each member decides alone. " +
+        'Use a cluster of servers, with a number as replicas.'
+    )
   // The store lowers it where a key has fewer owners, and then asks them all.
   const count = Math.floor(peer.ring().replicas / 2) + 1
   return { read: { r: count, sloppy: false }, write: { w: count, sloppy: false } }

@@ -19,6 +19,7 @@ import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions, ActionsState } from '../actions/types.ts'
 import { useLive } from './use-live.ts'
 import { useEarlyRows } from './use-rendered.ts'
+import type { GroupState } from '../../store/api/group.ts'
 
 export interface ReadOptions {
   /**
@@ -160,6 +161,17 @@ export function useSyncState(
  */
 export function useRefused(peer: Peer | undefined): RefusedWrites {
   return useLive(peer?.refused(), none)
+}
+
+const noGroup: GroupState = { online: [], isShared: false }
+
+/**
+ * Which other members are online, and whether any of them has stored this device's edits.
+ *
+ * @example const { online, isShared } = useGroup(peer)
+ */
+export function useGroup(peer: Peer | undefined): GroupState {
+  return useLive(peer?.group(), noGroup)
 }
 
 /**

@@ -236,7 +236,9 @@ export class Reader {
   #judgeLoaded(): void {
     if (this.isLoaded) return
     const { key, log } = this.#shown
-    if (key?.isWhole === true && log?.isWhole === true) this.isLoaded = true
+    // Owners that have never received the log cannot call it whole, and have no more to give.
+    if (key?.isWhole === true && (log?.isWhole === true || log?.from === 'owners'))
+      this.isLoaded = true
     else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty))
       void this.#settleForKept()
   }

@@ -14,6 +14,7 @@ import {
   weightMax
 } from '../limits.ts'
 import { isPartitionCount } from './position.ts'
+import { isFullyReplicated } from './full-replication.ts'
 
 /** A peer as the ring sees it. */
 export interface RingMember {
@@ -81,7 +82,7 @@ export function checkedOptions(options: RingOptions): Required<RingOptions> {
       `partitions must be a power of two in ${partitionsMin}..${partitionsMax}, got ${partitions}`
     )
   }
-  if (!isWithin(replicas, 1, replicasMax))
+  if (!isWithin(replicas, 1, replicasMax) && !isFullyReplicated(options))
     throw refused(`replicas must be an integer in 1..${replicasMax}, got ${replicas}`)
   if (!isWithin(durableOwners, 0, replicas))
     throw refused(

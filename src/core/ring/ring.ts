@@ -31,6 +31,7 @@ import {
   type RingOptions
 } from './ring-options.ts'
 import { ringWarnings } from './ring-warnings.ts'
+import { isFullyReplicated } from './full-replication.ts'
 
 export type { RingMember, RingOptions } from './ring-options.ts'
 
@@ -81,7 +82,51 @@ export interface Ring {
  * does not exist.
  */
 export function createRing(members: Iterable<RingMember>, options: RingOptions): Ring {
-  return new ComputedRing(checkedMembers(members), checkedOptions(options))
+  const Kind = isFullyReplicated(options) ? FullRing : ComputedRing
+  return new Kind(checkedMembers(members), checkedOptions(options))
+}
+
+/** Every member owns every partition, so nothing is assigned, and no goal can be missed. */
+class FullRing implements Ring {
+  readonly digest: string
+  readonly partitions: number
+  readonly replicas: number
+  readonly members: readonly RingMember[]
+  readonly warnings: readonly string[] = []
+  readonly warningCodes: readonly string[] = []
+  readonly #owners: readonly PeerId[]
+  readonly #memberIds: ReadonlySet<PeerId>
+  readonly #allPartitions: readonly number[]
+
+  constructor(members: readonly RingMember[], options: Required<RingOptions>) {
+    this.members = members
+    this.partitions = options.partitions
+    this.replicas = options.replicas
+    this.digest = digestOf(members, options, [])
+    this.#owners = Object.freeze(members.map(({ peerId }) => peerId))
+    this.#memberIds = new Set(this.#owners)
+    this.#allPartitions = Array.from({ length: this.partitions }, (_, partition) => partition)
+  }
+
+  isMember(peer: PeerId): boolean {
+    return this.#memberIds.has(peer)
+  }
+
+  owners(): readonly PeerId[] {
+    return this.#owners
+  }
+
+  isOwner(peer: PeerId): boolean {
+    return this.isMember(peer)
+  }
+
+  preferenceList(): readonly PeerId[] {
+    return this.#owners
+  }
+
+  partitionsOf(peer: PeerId): readonly number[] {
+    return this.isMember(peer) ? this.#allPartitions : []
+  }
 }
 
 class ComputedRing implements Ring {
@@ -183,7 +228,7 @@ function digestOf(
   options: Required<RingOptions>,
   owners: readonly (readonly number[])[]
 ): string {
-  const out = new Writer(options.partitions * options.replicas * 2 + 4096)
+  const out = new Writer(owners.length * options.replicas * 2 + 4096)
   out.varint(RING_FUNCTION)
   out.string(1, options.cluster)
   for (const number of [

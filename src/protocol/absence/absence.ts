@@ -17,6 +17,7 @@ import type { Rejoin, RejoinParts } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 import { discardKey } from '../machine/storage-layout.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
  * How often the note is looked at, the most time in contact that a crash can lose, and the time for
@@ -189,8 +190,9 @@ export class Absence extends Machine<AbsenceParts> {
     // Back in the ring, it would acknowledge writes and then stop with them.
     if (this.parts.membership.status === 'left') return
     this.count += 1
-    const { member, time } = this.parts
-    if (member === undefined) {
+    const { member, time, routing } = this.parts
+    // A full replica has shown its copies all along. Catching up brings the graves that it lacks.
+    if (member === undefined || isFullyReplicated(routing.ring())) {
       // After a suspension, nobody has told the time yet.
       if (toldMs > time.latestMs) time.follow(toldMs)
       return this.decided()

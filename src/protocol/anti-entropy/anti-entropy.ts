@@ -18,6 +18,7 @@ import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
 import { sharedPartitions } from '../partition/co-owners.ts'
+import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 export const antiEntropyMs = {
   /** Time in which a peer compares itself once with each co-owner. */
@@ -33,6 +34,7 @@ export const antiEntropyMs = {
 export interface AntiEntropyParts extends TransferParts {
   readonly transfer: Transfer
   readonly absence: Absence
+  readonly unshared: UnsharedWrites
   readonly random: Prng
 }
 
@@ -86,7 +88,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (lasting.length === 0 && found.later.size === 0)
       absence.heldBy(peer, sharedPartitions(routing, peer))
-    if (lasting.length === 0) return
+    if (lasting.length === 0) return this.parts.unshared.verifyAt(peer)
     this.#report(peer, lasting)
     sender.give(peer, lasting)
     if (found.later.size === 0) return

@@ -62,8 +62,14 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
 
   /** The meta rows of the replica, as they are in memory. */
   metaRows(): readonly BatchOperation[] {
-    const { transfer, index, graves } = this.parts
-    return [transfer.settledRow(), index.sums.summedRow(), graves.timesRow()]
+    const { transfer, index, graves, lineage, unshared } = this.parts
+    return [
+      transfer.settledRow(),
+      index.sums.summedRow(),
+      graves.timesRow(),
+      lineage.row(),
+      unshared.row()
+    ]
   }
 
   /** Writes a copy again with its index and tombstone rows. */

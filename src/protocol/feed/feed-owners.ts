@@ -12,7 +12,13 @@ import type { Task } from '../machine/task.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { mayMissWrites, partitionOfList, waits, type Routing } from '../partition/routing.ts'
+import {
+  isFullReplica,
+  mayMissWrites,
+  partitionOfList,
+  waits,
+  type Routing
+} from '../partition/routing.ts'
 import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/messages.ts'
 import { unpackItems } from './page-items.ts'
 
@@ -45,13 +51,13 @@ export interface FeedOwnersParts {
 
 export class FeedOwners extends Machine<FeedOwnersParts> {
   readonly #prefix: Uint8Array
-  readonly #partition: number
+  readonly partition: number
   #workMs: number = workMs.least
 
   constructor(parts: FeedOwnersParts, prefix: Uint8Array) {
     super(parts)
     this.#prefix = prefix
-    this.#partition = partitionOfList(parts.routing.ring(), prefix)
+    this.partition = partitionOfList(parts.routing.ring(), prefix)
   }
 
   /**
@@ -84,7 +90,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   /** True if no owner is missing among these peers, whether it can be reached or not. */
   areAll(peers: readonly PeerId[]): boolean {
-    return ownersInBoth(this.parts.routing.rings(), this.#partition).every(owner =>
+    return ownersInBoth(this.parts.routing.rings(), this.partition).every(owner =>
       peers.includes(owner)
     )
   }
@@ -92,7 +98,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   /** True for this peer, if it is a browser whose replica may be stale without its knowing. */
   isUnproven(peer: PeerId): boolean {
     const { routing } = this.parts
-    return peer === routing.self && mayMissWrites(routing, this.#partition)
+    return peer === routing.self && mayMissWrites(routing, this.partition)
   }
 
   has(peer: PeerId): boolean {
@@ -188,7 +194,8 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   #reachable(): PeerId[] {
     const { routing } = this.parts
-    return ownersInBoth(routing.rings(), this.#partition).filter(peer => routing.isReachable(peer))
+    if (isFullReplica(routing)) return [routing.self]
+    return ownersInBoth(routing.rings(), this.partition).filter(peer => routing.isReachable(peer))
   }
 
   #isConnected(peer: PeerId): boolean {

@@ -41,6 +41,7 @@ import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
 import { bytesOfItem } from './page-items.ts'
 import { noItems, packItems } from './page-packer.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
+import type { Lineage } from '../serverless/lineage.ts'
 
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
@@ -85,6 +86,7 @@ interface KeptPage {
 }
 
 export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'gate'> {
+  readonly lineage: Lineage
   readonly logs: ListLogs
   readonly livePages: LivePages
   readonly replica: Replica
@@ -122,13 +124,18 @@ export class FeedServer extends Machine<FeedServerParts> {
 
   follow(from: PeerId, request: Request): void {
     if (request.task === 'end') return this.parts.livePages.release(request.list, from)
+    const { routing, lineage } = this.parts
+    // The partition may arrive while the page is read, and the page would still lack it.
+    const partition = partitionOfList(routing.ring(), request.list)
+    const wasOrphaned = lineage.isOrphaned(partition)
     const reply = (answer: Answer): void => {
       const page = {
         type: 'list-page',
         id: request.id,
         status: 'ok',
         ...noListPage,
-        ...answer
+        ...answer,
+        isOrphaned: wasOrphaned || lineage.isOrphaned(partition)
       } as const
       this.io.send(from, page, page.items.length > requestBytesMax ? 'bulk' : 'request')
     }

@@ -16,6 +16,7 @@ import type { KeyCopy, ListState, MessageOf } from '../wire/messages.ts'
 import { advanced, type Cursor, type Position } from './cursor.ts'
 import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
 import { bytesOfItem } from './page-items.ts'
+import type { Orphans } from '../serverless/orphans.ts'
 
 const followMs = {
   /** Time until the lease is renewed. */
@@ -67,6 +68,7 @@ export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 's
 
 export interface FollowerParts extends FeedOwnersParts {
   readonly time: ClusterTime
+  readonly orphans: Orphans
 }
 
 export class Follower extends Machine<FollowerParts> {
@@ -156,6 +158,7 @@ export class Follower extends Machine<FollowerParts> {
         continue
       }
       retryMs = followMs.retryMin
+      this.parts.orphans.told(this.#owners.partition, answer.isOrphaned)
       // An owner that may miss writes is followed only until a better one answers.
       this.#preferred =
         answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner

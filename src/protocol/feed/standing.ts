@@ -5,7 +5,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Gaps } from '../handoff/gaps.ts'
 import type { Io } from '../machine/io.ts'
-import type { Routing } from '../partition/routing.ts'
+import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { ListLog } from './list-logs.ts'
 
 export interface StandingParts {
@@ -42,6 +42,7 @@ export function mayLag(
   { routing, io }: StandingParts,
   { partition, tally, lag }: ListLog
 ): boolean {
+  if (isFullReplica(routing)) return false
   if (
     lag !== undefined &&
     lag.sum === tally?.sum &&

@@ -19,6 +19,8 @@ import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Transfer, TransferParts } from './transfer.ts'
 import { ConcernedMembers } from './concerned-members.ts'
+import type { Lineage } from '../serverless/lineage.ts'
+import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /**
  * Time between two checks, time until a query is retried, and time that a member has for its first
@@ -34,6 +36,8 @@ export interface CompletionParts extends TransferParts {
   readonly comparisonServer: ComparisonServer
   /** The peers that this one was told to join by. */
   readonly entryPeers: readonly string[]
+  readonly lineage: Lineage
+  readonly unshared: UnsharedWrites
   readonly absence: { readonly count: number }
   readonly graveExchange: { owes(peer: PeerId): boolean }
   /** All reachable members have the same rings as this peer, and have given it what it owns. */
@@ -107,7 +111,13 @@ export class Completion extends Machine<CompletionParts> {
       )
         continue
       this.#queries.delete(peer)
-      this.io.send(peer, { type: 'transfer-done', rings, lacking: gaps.lackedFor(peer) })
+      this.io.send(peer, {
+        type: 'transfer-done',
+        rings,
+        lacking: gaps.lackedFor(peer),
+        unreceived: this.parts.lineage.unreceived
+      })
+      this.parts.unshared.verifyAt(peer)
     }
   }
 

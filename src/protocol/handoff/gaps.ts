@@ -16,7 +16,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth, ownersInBoth, type Rings } from '../membership/rings.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
-import type { Routing } from '../partition/routing.ts'
+import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
@@ -314,6 +314,8 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   #lackOwners(partition: number, owners: readonly PeerId[]): void {
+    // A full replica answers with what it has, because the other owners may be away for weeks.
+    if (isFullReplica(this.parts.routing)) return
     for (const peer of owners)
       if (peer !== this.parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
   }

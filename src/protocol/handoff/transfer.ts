@@ -78,10 +78,11 @@ export class Transfer extends Machine<TransferParts> {
    * confirmed it.
    */
   isMoving(key: Uint8Array): boolean {
-    return (
-      this.isRunning &&
-      (!this.pass.isPlanned || this.pass.owed.has(partitionOfKey(this.parts.routing.ring(), key)))
-    )
+    return this.isRunning && this.mayOwe(partitionOfKey(this.parts.routing.ring(), key))
+  }
+
+  mayOwe(partition: number): boolean {
+    return this.isRunning && (!this.pass.isPlanned || this.pass.owed.has(partition))
   }
 
   /** True while there may be a copy here that the peer owns and does not have. */

@@ -6,7 +6,10 @@ import { Machine } from '../machine/io.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionParts } from './completion.ts'
 
-interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints' | 'transfer'> {
+interface UnsentParts extends Pick<
+  CompletionParts,
+  'routing' | 'index' | 'hints' | 'transfer' | 'unshared'
+> {
   readonly self: PeerId
   readonly status: MemberStatus
   readonly coordinator: { readonly open: { readonly size: number } }
@@ -34,7 +37,9 @@ export class UnsentCopies extends Machine<UnsentParts> {
 
   /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
-    const { routing, index, hints, coordinator } = this.parts
+    const { routing, index, hints, coordinator, unshared } = this.parts
+    // A full replica keeps no hints for absent members, so any of its keys may have such a write.
+    if (!unshared.isEmpty) return index.keys + coordinator.open.size
     const ring = routing.ring()
     const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
       this.#ownersWithCopies(partition).filter(peer => !doomed.includes(peer))

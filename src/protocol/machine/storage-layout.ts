@@ -93,6 +93,12 @@ export const discardKey: Uint8Array = metaKey('discard')
 /** Meta row with the digest of the settled ring. */
 export const settledRingKey: Uint8Array = metaKey('settled-ring')
 
+/** Meta row with the partitions that this peer has not received (`serverless/lineage.ts`). */
+export const unreceivedKey: Uint8Array = metaKey('unreceived/1')
+
+/** Meta row that is there while a full replica may have writes that no other member has. */
+export const unsharedKey: Uint8Array = metaKey('unshared/1')
+
 /** Meta row that is there when every record has its index row. */
 export const indexedKey: Uint8Array = metaKey('indexed')
 export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }

@@ -11,7 +11,6 @@ import {
   helloMembersMax,
   nameBytesMax,
   partitionsMax,
-  replicasMax,
   restoresToldMax
 } from '../../core/limits.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
@@ -24,6 +23,7 @@ import {
 } from '../../core/members/member-record.ts'
 import { codecOf, list, needed, nested, text, uint, type Field } from '../wire/fields.ts'
 import { helloMembersSince, protocolVersions } from '../wire/versions.ts'
+import { replicasOfAll, replicasOption } from '../../core/ring/full-replication.ts'
 
 /**
  * Settings that all peers share and that never change, and the accepted ticket issuers, which may
@@ -74,7 +74,7 @@ export const helloCodec = codecOf('a hello', {
   versionMax: uint(2),
   cluster: text(3, nameBytesMax),
   partitions: uint(4, partitionsMax),
-  replicas: uint(5, replicasMax),
+  replicas: uint(5, replicasOfAll),
   member: needed(memberField(6)),
   timeMs: needed(uint(7)),
   members: list(memberField(8), helloMembersMax),
@@ -210,7 +210,7 @@ function configurationRefusal(
       : `partitions (Q) ${own.partitions} and ${other.partitions}`,
     own.replicas === other.replicas
       ? undefined
-      : `replicas (N) ${own.replicas} and ${other.replicas}`
+      : `replicas (N) ${replicasOption(own.replicas)} and ${replicasOption(other.replicas)}`
   ].filter(difference => difference !== undefined)
   if (differences.length === 0) return undefined
   return {

@@ -23,7 +23,6 @@ import {
   type MemberVerifier
 } from '../../core/members/member-record.ts'
 import { isGone, type MemberStatus } from '../../core/members/member-status.ts'
-import type { Admittance } from '../../core/members/ticket.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { hasRoomFor, mergeMember, type MembershipView } from '../../core/members/membership-view.ts'
 import type { Prng } from '../../core/prng.ts'
@@ -40,6 +39,9 @@ import { answerSummary, isNews, summaryOf, viewDigest } from './view-exchange.ts
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Witness } from '../machine/witness.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import type { ClusterConfiguration } from './hello.ts'
+import { hasStoringServer } from './rings.ts'
 
 /**
  * Intervals of view exchanges and heartbeats. All members together gossip about one heartbeat in
@@ -67,7 +69,7 @@ export interface OwnMember {
 }
 
 export interface MembershipOptions {
-  readonly configuration: Admittance
+  readonly configuration: ClusterConfiguration
   readonly signer: MemberSigner
   readonly verifier: MemberVerifier
   readonly random: Prng
@@ -459,11 +461,13 @@ export class Membership extends Machine<MembershipParts> {
   #refute(record: MemberRecord): void {
     const forgotten = record.issuer === this.#options.signer.peerId
     const replica = forgotten ? freshReplicaId(this.#options.random) : this.#own.replica
-    const status = this.#own.status === 'up' && !forgotten ? 'joining' : this.#own.status
+    // A full replica goes on serving its user, and catches up with each member that it meets.
+    const joinsAgain = !forgotten && !isFullyReplicated(this.#options.configuration)
+    const status = this.#own.status === 'up' && joinsAgain ? 'joining' : this.#own.status
     const settlesAgain =
       !forgotten && status === 'joining' && (this.#options.settling?.settleMs ?? 0) > 0
     this.#own = { ...this.#own, incarnation: record.incarnation + 1, replica, status }
-    if (settlesAgain) this.#own = { ...this.#own, weight: 0 }
+    if (settlesAgain && hasStoringServer(this.#view)) this.#own = { ...this.#own, weight: 0 }
     this.#sequence = this.#options.own.sequence
     if (forgotten) this.parts.rolledBack(replica)
     this.#publish()

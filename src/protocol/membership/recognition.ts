@@ -21,6 +21,8 @@ import type { MessageOf } from '../wire/messages.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
 import type { Rpc } from './rpc.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import type { Neighbourhood } from './neighbourhood.ts'
 
 /** The time for a reply, and the pause before a server of another cluster is asked again. */
 const askMs = 1000
@@ -30,6 +32,7 @@ export interface RecognitionParts {
   readonly self: PeerId
   readonly membership: Membership
   readonly detector: FailureDetector
+  readonly neighbourhood: Pick<Neighbourhood, 'rings'>
   readonly rpc: Rpc
 }
 
@@ -158,8 +161,10 @@ export class Recognition extends Machine<RecognitionParts> {
     this.io.report({ type: 'cluster-rebuilt', forgotten: gone.length })
   }
 
+  /** With full replication nobody waits for a server that is gone, so any two rings just merge. */
   get #isDevice(): boolean {
-    return this.parts.membership.record?.durable === false
+    const { membership, neighbourhood } = this.parts
+    return membership.record?.durable === false && !isFullyReplicated(neighbourhood.rings.next)
   }
 
   #isUnknownServer({ durable, peerId }: MemberRecord): boolean {

@@ -49,6 +49,16 @@ export function ownersInBoth({ serving, next }: Rings, partition: number): reado
   return others.length === 0 ? owners : [...owners, ...others]
 }
 
+/** True if a durable member owns partitions and is not leaving, whether or not it is reachable. */
+export function hasStoringServer(view: MembershipView): boolean {
+  return view
+    .all()
+    .some(
+      ({ durable, weight, status }) =>
+        durable && weight > 0 && (status === 'joining' || status === 'up')
+    )
+}
+
 function isRingOf({ members }: Ring, others: readonly RingMember[]): boolean {
   const isSame = (member: RingMember, other: RingMember | undefined): boolean =>
     member.peerId === other?.peerId &&

@@ -1,21 +1,17 @@
 /**
  * A new device owns nothing at first, so a short visit moves no data. It has weight 0 until it has
  * been connected for `settleMs`, and then joins like any other peer. So does a device that returns
- * after its eviction.
+ * after its eviction. Where no server stores data, a device owns at once.
  *
  * Until it first owns something its incarnation is 0, which keeps it out of all other views
  * (`isPassing`), also over reloads.
  */
-import type { MemberRecord } from '../../core/members/member-record.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
+import { hasStoringServer } from './rings.ts'
 
-/**
- * Time between two checks, and the time in contact after which tabs that cannot be reached are
- * taken to be closed.
- */
-const settlingMs = { look: 500, meet: 5000 } as const
+const checkEveryMs = 500
 
 export interface SettlingOptions {
   /** The weight of the settled peer. */
@@ -51,23 +47,13 @@ export class Settling extends Machine<SettlingParts> {
 
   /** The view changed, or was compared with another. */
   check(): void {
-    if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#isNeeded ? 0 : settlingMs.look))
+    if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#isNeeded ? 0 : checkEveryMs))
   }
 
-  /**
-   * True if nobody else would keep the data: there is no owner, all are leaving, or all are closed
-   * tabs.
-   */
+  /** True if no server keeps the data. The other owners are tabs, which may close at any moment. */
   get #isNeeded(): boolean {
-    const { membership, detector } = this.parts
-    const mayBeThere = ({ peerId, durable }: MemberRecord): boolean =>
-      durable || this.#connectedMs < settlingMs.meet || detector.isReachable(peerId)
-    const isOwner = ({ weight, status }: MemberRecord): boolean =>
-      weight > 0 && (status === 'joining' || status === 'up')
-    return (
-      membership.knowsMembers &&
-      !membership.view.all().some(member => isOwner(member) && mayBeThere(member))
-    )
+    const { membership } = this.parts
+    return membership.knowsMembers && !hasStoringServer(membership.view)
   }
 
   #look(): void {
@@ -75,9 +61,9 @@ export class Settling extends Machine<SettlingParts> {
     const { membership, detector } = this.parts
     const isConnected =
       membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))
-    this.#connectedMs = isConnected ? this.#connectedMs + settlingMs.look : 0
+    this.#connectedMs = isConnected ? this.#connectedMs + checkEveryMs : 0
     if (this.#connectedMs <= this.#options.settleMs && !this.#isNeeded)
-      return this.#timer.after(settlingMs.look)
+      return this.#timer.after(checkEveryMs)
     this.#connectedMs = 0
     membership.joinWith(this.#options.weight)
     this.parts.viewsAgreed()

@@ -1,6 +1,7 @@
 /** Which other members hold the partitions of a member, or must get them. */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from './routing.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /** Partitions that this peer and another own in the next ring, ascending. */
 export function sharedPartitions(routing: Routing, peer: PeerId): readonly number[] {
@@ -11,10 +12,14 @@ export function sharedPartitions(routing: Routing, peer: PeerId): readonly numbe
 /**
  * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs,
  * which may never return, as long as a durable owner is reachable. That owner gets everything and
- * passes it on.
+ * passes it on. With full replication, any reachable owner does that.
  */
 export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)
+  if (routing.isLeaving() && isFullyReplicated(routing.ring())) {
+    const reachable = owners.filter(owner => routing.isReachable(owner))
+    if (reachable.length > 0) return reachable
+  }
   if (
     !routing.isLeaving() ||
     !owners.some(owner => routing.isDurable(owner) && routing.isReachable(owner))

@@ -10,6 +10,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { ownersInBoth, type Rings } from '../membership/rings.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /** What requests need to know about the cluster. */
 export interface Routing {
@@ -66,10 +67,20 @@ export function ownersOf(routing: Routing, key: Uint8Array): readonly PeerId[] {
 }
 
 /**
+ * True for a member of a fully replicated ring. Most other members are usually away there, so its
+ * own replica is what it reads, and is enough for its writes.
+ */
+export function isFullReplica(routing: Routing): boolean {
+  const ring = routing.ring()
+  return isFullyReplicated(ring) && ring.isMember(routing.self)
+}
+
+/**
  * True for a browser, or any peer that is not durable, while another peer serves the partition. It
  * is often away and cannot tell what it has missed, so its replica alone proves nothing.
  */
 export function mayMissWrites(routing: Routing, partition: number): boolean {
+  if (isFullReplica(routing)) return false
   const { self } = routing
   const isOther = (owner: PeerId): boolean => owner !== self
   return !routing.isDurable(self) && routing.rings().serving.owners(partition).some(isOther)

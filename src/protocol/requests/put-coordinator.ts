@@ -41,6 +41,7 @@ import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
 import type { SpareCopies } from './spare-copies.ts'
+import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
 const smallValueBytesMax = 4096
@@ -69,6 +70,7 @@ export interface PutCoordinatorParts extends RequestParts {
   readonly hints: HintedHandoff
   readonly coordinator: PutCoordinator
   readonly spares: SpareCopies
+  readonly unshared: UnsharedWrites
   readonly logs: { countAwaited(key: Uint8Array): boolean }
 }
 
@@ -217,10 +219,11 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   }
 
   #begin({ admits, notes }: PutCheck): MintListener {
-    const { routing, hints, coordinator } = this.parts
+    const { routing, hints, coordinator, unshared } = this.parts
     const { key, request } = this.#put
     let noted: readonly RowWrite[] = none
     const { ownHints } = this.#plan
+    const marks = this.#from === routing.self ? unshared.began(this.id) : none
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     return {
@@ -230,7 +233,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
       hints: record => {
         const own = hints.store(ownHints, key, record)
-        return noted === none ? own : [...own, ...noted.flatMap(({ batch }) => batch)]
+        if (noted === none && marks === none) return own
+        return [...own, ...marks, ...noted.flatMap(({ batch }) => batch)]
       },
       minted: write => {
         this.#write = write
@@ -296,7 +300,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       coordinator.hasDiskFailed = false
       if (!this.#isReplicating) this.#replicate()
       this.reviewBy(this.nowMs + waits.replyMs)
-    }
+    } else this.parts.unshared.acknowledged(this.id)
     this.judge()
   }
 
@@ -324,6 +328,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   override end(): void {
     super.end()
+    this.parts.unshared.ended(this.id, this.#write !== undefined)
     this.parts.coordinator.ended(this, this.#name)
   }
 

@@ -15,12 +15,13 @@ import { covers } from '../../core/versions/causal-context.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { CallOutcome, QuorumOutcome } from '../machine/effect.ts'
 import type { Membership } from '../membership/membership.ts'
-import { firstReachable, waits } from '../partition/routing.ts'
+import { firstReachable, isFullReplica, mayMissWrites, waits } from '../partition/routing.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import type { Witness } from '../machine/witness.ts'
 import type { ReadRepair } from './read-repair.ts'
 import type { Equivocations } from '../replica/equivocations.ts'
+import type { Orphans } from '../serverless/orphans.ts'
 
 export interface ReadCall {
   readonly r: number
@@ -36,6 +37,7 @@ export interface ReadParts extends RequestParts {
     | { readonly spares: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
     | undefined
   readonly heldSiblingsMax: number
+  readonly orphans: Orphans
   readonly witness: Witness
   readonly equivocations: Equivocations
   readonly reads: {
@@ -75,6 +77,7 @@ export abstract class QuorumRead<
 
   start(): void {
     const { routing } = this.parts
+    if (this.asked.r === 1 && isFullReplica(routing)) return this.#ask(routing.self)
     this.#askNext(quorumIn(routing.ring(), this.partition, replicasMax))
     for (const owner of this.owners)
       if (routing.isReachable(owner) && !wasAsked(this.tally, owner)) this.#ask(owner)
@@ -205,6 +208,7 @@ export abstract class QuorumRead<
     const { partition, owners } = this
     const { serving, next } = this.parts.routing.rings()
     if (this.#standings.size < quorumIn(next, partition, this.asked.r)) return false
+    if (this.#needsPendingReply()) return false
     const isLate = this.nowMs >= this.waitUntilMs
     const isAwaited = !isLate && owners.some(owner => this.#isAwaited(owner))
     const countedIn = (ring: Ring): number =>
@@ -224,6 +228,24 @@ export abstract class QuorumRead<
     if (countedIn(serving) === 0 && !isHeld) return false
     return (
       !isAwaited && !this.#isRetrying() && !owners.some(owner => this.tally.pending.includes(owner))
+    )
+  }
+
+  /**
+   * True if R replies would prove too little, and a better reply is on its way. A full replica
+   * waits for its own, because the other members may have just arrived with nothing. Any other
+   * browser waits for a second owner, because its replica and a fallback may both have missed writes.
+   */
+  #needsPendingReply(): boolean {
+    const { routing } = this.parts
+    const { pending } = this.tally
+    if (isFullReplica(routing)) return pending.includes(routing.self)
+    if (this.asked.r === 1 || !this.#standings.has(routing.self)) return false
+    if (!mayMissWrites(routing, this.partition)) return false
+    const others = this.owners.filter(owner => owner !== routing.self)
+    return (
+      !others.some(owner => this.#standings.has(owner)) &&
+      others.some(owner => pending.includes(owner))
     )
   }
 

@@ -74,6 +74,14 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   protected outcome(quorum: QuorumOutcome): RangeOutcome {
     const own = this.#pages.get(this.parts.routing.self)?.entries ?? []
     const page = pageOf([...this.#pages.values()], own, this.asked)
+    const ofOwners = [...this.#pages.values()].filter(
+      ({ status, hasGaps }) => status === 'ok' && !hasGaps
+    )
+    if (ofOwners.length > 0)
+      this.parts.orphans.told(
+        this.partition,
+        ofOwners.every(({ isOrphaned }) => isOrphaned)
+      )
     this.#pages.clear()
     return { kind: 'range', ...quorum, ...page, hadDigests: this.#valuesFrom !== undefined }
   }

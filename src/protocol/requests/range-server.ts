@@ -21,7 +21,9 @@ import type { ReplicaServerParts } from './replica-server.ts'
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
 
-export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'gaps' | 'replica'>> {
+export class RangeServer extends Machine<
+  Pick<ReplicaServerParts, 'routing' | 'gaps' | 'lineage' | 'replica'>
+> {
   readonly #scans = new Semaphore(rangeScansMax)
   readonly #asked = new FairShare<PeerId>()
   /** Open requests, by sender and id. A reader that has waited for long sends its request again. */
@@ -34,10 +36,11 @@ export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'g
   }
 
   *#serve(to: PeerId, fetch: MessageOf<'fetch-range'>): Task {
-    const { routing, gaps, replica } = this.parts
+    const { routing, gaps, lineage, replica } = this.parts
     const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
     const [wasOwner, hadGaps] = [gaps.isOwner(partition), gaps.isIn(partition)]
+    const wasOrphaned = lineage.isOrphaned(partition)
     const [from, before] = [fetch.from, fetch.before].map(key => key && rowKey(key))
     const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
     this.#asked.take(to, 1)
@@ -63,9 +66,10 @@ export class RangeServer extends Machine<Pick<ReplicaServerParts, 'routing' | 'g
       rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
     const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
     const [isEnd, hasGaps] = [rows.length < limit && !isCut, hadGaps || gaps.isIn(partition)]
+    const isOrphaned = wasOrphaned || lineage.isOrphaned(partition)
     this.io.send(
       to,
-      { type: 'fetched-range', id, status, entries, isEnd, hasGaps },
+      { type: 'fetched-range', id, status, entries, isEnd, hasGaps, isOrphaned },
       bytes > requestBytesMax ? 'bulk' : 'request'
     )
   }

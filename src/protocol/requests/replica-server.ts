@@ -30,12 +30,14 @@ import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
 import { PutTurns } from './put-turns.ts'
+import type { Lineage } from '../serverless/lineage.ts'
 
 export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
   readonly replica: Replica
   readonly values: ValueReader
   readonly checked: CheckedPuts
   readonly gaps: Gaps
+  readonly lineage: Lineage
   readonly gate: Gate
   readonly rights: Rights
   readonly listSizes: ListPlaces

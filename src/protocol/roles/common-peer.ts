@@ -56,6 +56,7 @@ import {
   type Reply
 } from '../wire/messages.ts'
 import { WireVersions } from '../wire/versions.ts'
+import { Orphans } from '../serverless/orphans.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
 export interface RingPeerOptions
@@ -75,6 +76,10 @@ export interface RingPeerOptions
   readonly sums: StoredSums
   /** From `contactKey`. */
   readonly contactRow: Uint8Array | undefined
+  /** From `unreceivedKey`. */
+  readonly unreceivedRow?: Uint8Array | undefined
+  /** True if there is a row at `unsharedKey`. */
+  readonly hasUnsharedWrites?: boolean
   /** @default `gravesBytesMaxDefault` */
   readonly gravesBytesMax?: number
   /** Storage keys of the rows that the start found damaged. */
@@ -161,6 +166,7 @@ export abstract class CommonPeer implements Routing {
   readonly absence: Absence
   readonly damaged: DamagedRows
   readonly wireVersions: WireVersions = new WireVersions()
+  readonly orphans: Orphans = new Orphans()
   protected readonly damagedAtStart: readonly Uint8Array[]
 
   constructor(options: RingPeerOptions) {

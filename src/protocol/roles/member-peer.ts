@@ -37,7 +37,7 @@ import { Settling } from '../membership/settling.ts'
 import { ComparisonServer } from '../partition/comparison-server.ts'
 import { Comparisons } from '../partition/comparison.ts'
 import { KeyIndex } from '../partition/key-index.ts'
-import { partitionOfKey } from '../partition/routing.ts'
+import { isFullReplica, partitionOfKey } from '../partition/routing.ts'
 import { Hosting } from '../presence/hosting.ts'
 import { EpochLease } from '../replica/epoch-lease.ts'
 import { Graves } from '../replica/graves.ts'
@@ -61,6 +61,9 @@ import {
   type OwnerMessage,
   type RingPeerOptions
 } from './common-peer.ts'
+import { CatchUp } from '../serverless/catch-up.ts'
+import { Lineage } from '../serverless/lineage.ts'
+import { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
@@ -72,6 +75,9 @@ export class MemberPeer extends CommonPeer {
   readonly unsent: UnsentCopies = new UnsentCopies(this)
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
+  readonly catchUp: CatchUp = new CatchUp(this)
+  readonly unshared: UnsharedWrites = new UnsharedWrites(this)
+  readonly lineage: Lineage
   readonly gossip: Gossip
   readonly evictions: Evictions
   readonly settling: Settling
@@ -130,6 +136,8 @@ export class MemberPeer extends CommonPeer {
     this.sender = new Sender(this)
     this.gaps = new Gaps(this)
     this.transfer = new Transfer(this, options.settledRing)
+    this.lineage = new Lineage(this, options.unreceivedRow)
+    this.unshared.start(options.hasUnsharedWrites === true)
     this.entryPeers = options.entryPeers ?? []
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
@@ -187,6 +195,9 @@ export class MemberPeer extends CommonPeer {
     const isServing = !this.isClosed() && this.status !== 'left'
     switch (message.type) {
       case 'transfer-done':
+        this.catchUp.given(from, message)
+        this.lineage.given(message)
+        this.unshared.verifyAt(from)
         return this.completion.given(from, message)
       case 'transfer-query':
         return isServing ? this.completion.queried(from, message) : undefined
@@ -270,6 +281,7 @@ export class MemberPeer extends CommonPeer {
   protected override peerReachable(peer: PeerId): void {
     super.peerReachable(peer)
     this.sender.reachable(peer)
+    if (isFullReplica(this) || this.lineage.isLacking) this.catchUp.begin(peer)
     this.completion.queryAgain()
   }
 
@@ -286,10 +298,14 @@ export class MemberPeer extends CommonPeer {
       this.comparisonServer,
       this.graveExchange,
       this.gaps,
+      this.lineage,
+      this.catchUp,
       this.transfer
     ])
       machine.ringChanged()
     this.transfer.settle()
+    if (this.lineage.isLacking)
+      for (const peer of this.detector.connectedPeers()) this.catchUp.begin(peer)
     super.ringsChanged()
     this.completion.queryAgain()
     this.hints.pump()

@@ -76,7 +76,8 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import { turnsSince, verdictsSince } from './versions.ts'
+import { orphansSince, turnsSince, verdictsSince } from './versions.ts'
+import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 const replicaStatuses = [
   'ok',
@@ -342,7 +343,7 @@ export const messages = {
     /** Siblings that the coordinator holds after the write. */
     siblings: uint(6),
     /** Number of the key's owners in the coordinator's ring. */
-    n: uint(7, replicasMax),
+    n: uint(7, replicasOfAll),
     /**
      * Stamp of the dot's actor in the coordinator's record. It ranks the write among those of the
      * key by recency.
@@ -431,7 +432,9 @@ export const messages = {
     /** Nothing of the range is left. */
     isEnd: bool(4),
     /** The replica has not been given all copies of the list's partition yet. */
-    hasGaps: bool(5)
+    hasGaps: bool(5),
+    /** The earlier owners of the partition were evicted before they had handed it over. */
+    isOrphaned: { ...bool(6), since: orphansSince }
   }),
   /** Asks for the next page of a list's feed. */
   'follow-list': message(
@@ -478,7 +481,9 @@ export const messages = {
     /** Live pages follow this version of the list; 0 when there was no room for a lease. */
     version: uint(9),
     /** The sum over the list's visible values. */
-    check: uint(10)
+    check: uint(10),
+    /** The earlier owners of the partition were evicted before they had handed it over. */
+    isOrphaned: { ...bool(11), since: orphansSince }
   }),
   /**
    * A live page, for the holder of a lease. It has no id, so that it is the same for all of them.
@@ -557,7 +562,9 @@ export const messages = {
      * Peers whose copies of the receiver's partitions the sender never got, and so could not pass
      * on.
      */
-    lacking: peers(2)
+    lacking: peers(2),
+    /** In a ring without servers: the partitions that the sender has not received, or has dropped. */
+    unreceived: { ...partitionSet(3), since: orphansSince }
   }),
   /**
    * The first owner asks the other owners whether they hold exactly these tombstones. If all do, it

@@ -17,7 +17,8 @@ export const noListPage = {
   last: undefined,
   isEnd: false,
   version: 0,
-  check: 0
+  check: 0,
+  isOrphaned: false
 } as const
 
 export function refusalOf(
@@ -41,7 +42,15 @@ export function refusalOf(
     case 'fetch':
       return { type: 'fetched', id, status, record: undefined, hasGaps: false, version: 0 }
     case 'fetch-range':
-      return { type: 'fetched-range', id, status, entries: [], isEnd: false, hasGaps: false }
+      return {
+        type: 'fetched-range',
+        id,
+        status,
+        entries: [],
+        isEnd: false,
+        hasGaps: false,
+        isOrphaned: false
+      }
     case 'follow-list':
       return { type: 'list-page', id, status, ...noListPage }
     case 'replicate':

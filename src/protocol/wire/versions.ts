@@ -14,7 +14,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 
 /** Oldest and newest version that this code speaks. 0.2.0 speaks 1 and 2, and 0.3.0 only 2. */
-export const protocolVersions = { min: 2, max: 4 } as const
+export const protocolVersions = { min: 2, max: 5 } as const
 
 /** The version from which a coordinator keeps the order of puts that name their turns. */
 export const turnsSince = 3
@@ -27,6 +27,9 @@ export const verdictsSince = 4
 
 /** The version from which a server's hello tells a client of the last restore. */
 export const restoresSince = 4
+
+/** The version from which an owner says which partitions it has never received. */
+export const orphansSince = 5
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {

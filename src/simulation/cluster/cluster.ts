@@ -57,14 +57,15 @@ import {
 import { describeEvent, describeMessage, keyText, Trace } from '../run/trace.ts'
 import { storedCopy } from './stored-copy.ts'
 import { VirtualTime } from './virtual-time.ts'
+import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 export interface ClusterOptions {
   /** @default 1 */
   readonly seed?: number | string
   /** Peers to start with. @default 3 */
   readonly peers?: number
-  /** N. @default 3 */
-  readonly replicas?: number
+  /** N, or `'all'` for full replication. @default 3 */
+  readonly replicas?: number | 'all'
   /** Q. @default 16 */
   readonly partitions?: number
   readonly network?: Partial<NetworkQuality>
@@ -156,7 +157,11 @@ export class Cluster {
       ...goodNetwork,
       ...options.network
     })
-    this.configuration = { cluster: 'simulation', partitions, replicas }
+    this.configuration = {
+      cluster: 'simulation',
+      partitions,
+      replicas: replicas === 'all' ? replicasOfAll : replicas
+    }
     this.#seal = contextSeal(this.configuration.cluster)
     for (let index = 0; index < peers; index++) this.add()
   }

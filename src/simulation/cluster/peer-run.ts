@@ -25,6 +25,7 @@ import type { Inspection, JoiningNetwork } from '../../store/runtime/platform.ts
 import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
 import { simulatedInFlightMax, type SimulatedPeerParts } from './peer-parts.ts'
+import { replicasOption } from '../../core/ring/full-replication.ts'
 
 /** The simulated peer that a run belongs to, with its fault hooks. */
 export interface RunHost extends Endpoint {
@@ -133,6 +134,7 @@ export class PeerRun {
     const { weight = 1, durable = true, zone, keysMax, settleMs, keptBytesMax } = profile
     return {
       ...configuration,
+      replicas: replicasOption(configuration.replicas),
       ...profile.entry,
       storage: this.#storage(),
       join: this.#host.entrances(),

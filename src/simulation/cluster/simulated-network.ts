@@ -103,6 +103,7 @@ export class SimulatedNetwork {
   readonly #runs = new Map<PeerId, Run>()
   readonly #wanted = new Map<PeerId, ReadonlySet<PeerId>>()
   readonly #wantedBy = new Map<PeerId, Set<PeerId>>()
+  #introduced: ReadonlySet<PeerId> = new Set()
   /** Messages that wait for a connection to a distant peer. */
   readonly #parcels = new Map<string, Uint8Array[]>()
   readonly #mesh: GossipMesh | undefined
@@ -178,6 +179,15 @@ export class SimulatedNetwork {
       else wanting.add(peer)
     }
     this.#dialFor(peer)
+  }
+
+  /**
+   * Acts as a relay that is no member: these peers dial each other whenever they run, whatever their
+   * views say. An empty list stops the relay, which leaves the open connections alone.
+   */
+  introduce(peers: readonly PeerId[]): void {
+    this.#introduced = new Set(peers)
+    this.#dialAll()
   }
 
   /**
@@ -368,14 +378,16 @@ export class SimulatedNetwork {
 
   #dialAll(): void {
     for (const peer of this.#runs.keys())
-      for (const other of this.#wanted.get(peer) ?? []) this.#dialIfDue(peer, other)
+      for (const other of [...(this.#wanted.get(peer) ?? []), ...this.#introduced])
+        this.#dialIfDue(peer, other)
   }
 
   /** Dials between `peer` and those that it wants, or that want it. */
   #dialFor(peer: PeerId): void {
     for (const other of new Set([
       ...(this.#wanted.get(peer) ?? []),
-      ...(this.#wantedBy.get(peer) ?? [])
+      ...(this.#wantedBy.get(peer) ?? []),
+      ...this.#introduced
     ]))
       this.#dialIfDue(peer, other)
   }
@@ -389,6 +401,7 @@ export class SimulatedNetwork {
   #shouldDial(a: PeerId, b: PeerId): boolean {
     if (this.isConnected(a, b) || this.#dialling.has(link(a, b))) return false
     if (this.#faults.isCut(a, b)) return false
+    if (this.#introduced.has(a) && this.#introduced.has(b)) return true
     return this.#wanted.get(a)?.has(b) === true || this.#wanted.get(b)?.has(a) === true
   }
 

@@ -61,20 +61,20 @@ export interface PeerOptions {
    */
   readonly partitions?: number | undefined
   /**
-   * Owners of each partition (N); the same on all peers. `'all'` is full replication: up to 24
-   * members each store everything, and each reads and writes alone.
+   * Owners of each partition (N); the same on all peers. `'all'` is full replication: every
+   * member stores everything, and reads and writes alone.
    * @default 3
    */
   readonly replicas?: number | 'all' | undefined
   /**
    * Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so.
-   * @default 2, or N where N is less
+   * @default 2, or N where N is less; 1 with `replicas: 'all'`
    */
   readonly r?: number | undefined
   /**
    * Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is
    * false.
-   * @default 2, or N where N is less
+   * @default 2, or N where N is less; 1 with `replicas: 'all'`
    */
   readonly w?: number | undefined
   /**
@@ -136,8 +136,8 @@ export interface PeerOptions {
   readonly evictAfterMs?: number | undefined
   /**
    * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
-   * visits move no data. It reads and writes meanwhile. Where nobody else owns anything, it owns at
-   * once.
+   * visits move no data. It reads and writes meanwhile. Where no server stores data, and with
+   * `replicas: 'all'`, it owns at once.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined

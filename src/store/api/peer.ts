@@ -53,9 +53,11 @@ import type { OutboxCalls, SyncState, SyncScope } from './sync.ts'
 import type { OfflineCalls } from './offline.ts'
 import type { PartCalls } from './parts.ts'
 import type { Presence } from './presence.ts'
+import type { GroupCalls } from './group.ts'
 
 /** A member of the ring: a running store with its own identity, storage and network. */
-export interface Peer extends EventTarget, DeviceCalls, OfflineCalls, OutboxCalls, PartCalls {
+export interface Peer
+  extends EventTarget, DeviceCalls, GroupCalls, OfflineCalls, OutboxCalls, PartCalls {
   readonly peerId: string
   readonly replicaId: string
   readonly cluster: string

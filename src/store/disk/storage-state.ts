@@ -19,17 +19,19 @@ import { revocationKey } from '../../protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
 import { contactKey } from '../../protocol/membership/contact-note.ts'
 import {
-  expiryMark,
   decodeNumber,
   decodeRow,
   encodeNumber,
   epochLeaseKey,
+  expiryMark,
   firstFormatSpareKey,
   memberKey,
   metaKey,
   prefixes,
+  settledRingKey,
   spareKey,
-  settledRingKey
+  unreceivedKey,
+  unsharedKey
 } from '../../protocol/machine/storage-layout.ts'
 import { joinKey } from './remembered-join.ts'
 import { replicaIdKey } from '../../protocol/membership/membership.ts'
@@ -40,6 +42,7 @@ import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
 import { distrustIndex, ensureIndexed, storedSums, type LoadDerivedRows } from './stored-index.ts'
 import type { StoredSums } from '../../protocol/partition/partition-sums.ts'
 import { utf8 } from '../../support/text.ts'
+import { replicasOption } from '../../core/ring/full-replication.ts'
 
 /** The in-memory state of a peer that lost its storage. */
 export interface RememberedPeer {
@@ -72,6 +75,8 @@ export interface StorageState {
   readonly epochLease: number
   readonly settledRing: string
   readonly contactRow: Uint8Array | undefined
+  readonly unreceivedRow: Uint8Array | undefined
+  readonly hasUnsharedWrites: boolean
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
   readonly cutoffRows: readonly StorageRow[]
@@ -131,7 +136,7 @@ export async function loadStorageState(
   const description = utf8(
     JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas])
   )
-  const { format, ticketKeys, hasExpiries } = await loadMarks(storage)
+  const { format, ticketKeys, ...marks } = await loadMarks(storage)
   await migrateFrom(format, storage, {
     description,
     checkCluster: stored => checkCluster(stored, configuration),
@@ -160,7 +165,7 @@ export async function loadStorageState(
     seed: keptSeed,
     fixedRows: [...rowsOf(seedKeys, keptSeed), ...rowsOf(clusterKeys, cluster ?? description)],
     ...memory,
-    hasExpiries,
+    ...marks,
     view,
     revocationRows: await loadNotes(storage, revocationKey(), configuration, found),
     cutoffRows: await loadNotes(storage, cutoffKey(), configuration, found),
@@ -397,9 +402,9 @@ function checkCluster(stored: Uint8Array, configuration: ClusterConfiguration): 
   throw new StoreError(
     'ERR_STORE_CLUSTER',
     `This storage belongs to cluster ${JSON.stringify(cluster)} with ${String(partitions)} ` +
-      `partitions and ${String(replicas)} replicas, ` +
+      `partitions and ${replicasOption(Number(replicas))} replicas, ` +
       `not to ${JSON.stringify(configuration.cluster)} with ${configuration.partitions} and ` +
-      `${configuration.replicas}. Use another folder or database name.`
+      `${replicasOption(configuration.replicas)}. Use another folder or database name.`
   )
 }
 
@@ -413,23 +418,25 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
 }
 
 /** What a few small rows say about the whole storage. */
-interface Marks {
+interface Marks extends Pick<StorageState, 'unreceivedRow' | 'hasUnsharedWrites'> {
   readonly format: number
   readonly ticketKeys: Uint8Array | undefined
   readonly hasExpiries: boolean
 }
 
 async function loadMarks(storage: Storage): Promise<Marks> {
-  const keys = [keysKey, expiryMark.key, ...formatKeys]
+  const keys = [keysKey, expiryMark.key, unreceivedKey, unsharedKey, ...formatKeys]
   const damaged: Uint8Array[] = []
   const values = await intactValues(storage, keys, key => void damaged.push(key))
-  const [ticketKeys, expiry, ...formatRows] = keys.map((key, index) =>
+  const [ticketKeys, expiry, unreceived, unshared, ...formatRows] = keys.map((key, index) =>
     damaged.includes(key) ? 'damaged' : values[index]
   )
   return {
     format: await formatOf(storage, formatRows),
     ticketKeys: unless(ticketKeys),
-    hasExpiries: expiry !== undefined
+    hasExpiries: expiry !== undefined,
+    unreceivedRow: unless(unreceived),
+    hasUnsharedWrites: unshared !== undefined
   }
 }
 

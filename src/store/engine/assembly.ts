@@ -25,6 +25,7 @@ import type { ForwardingParts, ForwardingRole } from './forwarding/parts.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf } from './connectivity.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 interface PeerCode {
   readonly platform: Platform
@@ -53,6 +54,7 @@ export function createRingPeer(
   const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
   const hasOthers = options.join.length > 0 || knowsOwners(state, identity.peerId)
+  const isFullReplica = isFullyReplicated(configuration) && weight > 0
   // No view has a client's records, so each of its runs is a first one.
   const start = startOfRun(
     isClient ? undefined : own,
@@ -70,7 +72,7 @@ export function createRingPeer(
     random: prng(toHex(platform.random.bytes(16))),
     own: {
       ...start,
-      status: mustJoin ? 'joining' : 'up',
+      status: mustJoin && !isFullReplica ? 'joining' : 'up',
       durable,
       zone,
       replica: state.replica
@@ -95,12 +97,15 @@ export function createRingPeer(
     keysMax,
     isSpareKey: isKeyOfRights,
     writeCheck: options.writeCheck,
-    neighboursMax: platform.defaults.neighboursMax ?? membersMax,
+    // With full replication every write goes to every member, so none is dialled only on demand.
+    neighboursMax: isFullReplica ? membersMax : (platform.defaults.neighboursMax ?? membersMax),
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,
     settling: { weight, settleMs: options.settleMs },
     tombstoneGraceMs,
     contactRow: state.contactRow,
+    unreceivedRow: state.unreceivedRow,
+    hasUnsharedWrites: state.hasUnsharedWrites,
     gravesBytesMax: Math.min(
       gravesBytesMaxDefault,
       (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8

@@ -6,7 +6,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Refusal } from '../../ports/network.ts'
-import { waits } from '../../protocol/partition/routing.ts'
+import { isFullReplica, waits } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { JoinRefusal } from '../api/status.ts'
 import { within } from '../runtime/wait.ts'
@@ -114,7 +114,7 @@ export class Connectivity {
 
   /**
    * True while a request would get to a member: a connected one that answers, or this peer if it
-   * expects no other.
+   * expects no other or is a full replica.
    */
   get isReaching(): boolean {
     const { ringPeer } = this.#parts
@@ -125,7 +125,9 @@ export class Connectivity {
     return (
       !hasMetNobody &&
       (this.#isReaching ??=
-        isAlone() || ringPeer.detector.connectedPeers().some(peer => ringPeer.isReachable(peer)))
+        isFullReplica(ringPeer) ||
+        isAlone() ||
+        ringPeer.detector.connectedPeers().some(peer => ringPeer.isReachable(peer)))
     )
   }
 
@@ -152,12 +154,25 @@ export class Connectivity {
     const others = ringPeer.view
       .all()
       .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
+    if (others.some(({ peerId }) => ringPeer.isReachable(peerId))) return false
+    // For a full replica, being alone is normal.
+    if (others.length > 0 && !isFullReplica(ringPeer)) return true
+    return entryPeersOf(this.addresses).some(entry => this.#isExpected(entry))
+  }
+
+  /** `entry` is the id of a peer to join by, or its URL. */
+  #isExpected(entry: string): boolean {
+    const { ringPeer } = this.#parts
     // Servers often share one list of addresses, so a peer may find its own there.
-    const namesAnother = this.addresses.some(address => !address.endsWith(`/p2p/${ringPeer.self}`))
-    return (
-      (others.length > 0 || namesAnother) &&
-      !others.some(({ peerId }) => ringPeer.isReachable(peerId))
-    )
+    if (entry === ringPeer.self) return false
+    if (!ringPeer.ring().isMember(ringPeer.self)) return true
+    // A URL names no peer. It stands for the servers, and leads nowhere once all of them have left.
+    const named = ringPeer.view
+      .all()
+      .filter(({ peerId, durable }) =>
+        entry.includes('/') ? durable && peerId !== ringPeer.self : peerId === entry
+      )
+    return named.length === 0 || named.some(({ status }) => status !== 'left')
   }
 
   /** The last refusal, while nobody has let this peer in. */

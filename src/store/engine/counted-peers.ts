@@ -8,12 +8,15 @@
  *
  * Of only two servers, one serves devices alone while the other is known to be gone. No peer could
  * stand in, so waiting would gain nothing.
+ *
+ * For a full replica, only the members that are online count.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { partitionOfKey, type Routing } from '../../protocol/partition/routing.ts'
+import { isFullReplica, partitionOfKey, type Routing } from '../../protocol/partition/routing.ts'
 
 /** Filters `peers` to those that count for a default quorum. */
 export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
+  if (isFullReplica(routing)) return peers.filter(peer => routing.isReachable(peer))
   if (peers.every(peer => routing.isDurable(peer))) return peers
   const isThere = (peer: PeerId): boolean => routing.isReachable(peer)
   if (!peers.some(peer => routing.isDurable(peer) && isThere(peer))) return peers

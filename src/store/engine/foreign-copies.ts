@@ -1,13 +1,19 @@
 /**
- * Takes copies that come from no peer, as those of a backup: each is merged here with a hint for
- * every other owner.
+ * Takes copies that come from no peer, as those of a backup or of the cache: each is merged here
+ * with a hint for every other owner.
  */
 import { StoreError } from '../../core/errors.ts'
 import { all, spawn, wait, type Task } from '../../protocol/machine/task.ts'
 import { ownersOf } from '../../protocol/partition/routing.ts'
-import type { MemberRun } from './run.ts'
+import type { MemberRun, Run } from './run.ts'
 import { pause } from '../runtime/wait.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
+import {
+  isDeleted,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
 
 const lookEveryMs = 20
 
@@ -42,8 +48,34 @@ export async function mergeAll(
   if (code !== undefined) throw new StoreError(code, `${refusals[code]}, and try again.`)
 }
 
+/**
+ * Makes a replica of a cached copy that the owners lack, unless their graves show that it was
+ * deleted. Resolves to the copy, with the tombstones of those graves. If there is no room for the
+ * replica, the next read tries again.
+ */
+export async function restoreCopy(
+  { calls, driver, ringPeer: { member } }: Pick<Run, 'calls' | 'driver' | 'ringPeer'>,
+  key: Uint8Array,
+  cached: WholeRecord
+): Promise<WholeRecord> {
+  if (member === undefined) return cached
+  const ringPeer = member
+  let record = cached
+  function* run(call: number): Task {
+    for (const grave of yield* ringPeer.graveExchange.ofOwners(key))
+      if (isWhole(grave)) record = mergeRecords(record, grave)
+    if (!isDeleted(record)) yield* merge({ ringPeer }, { key, record })
+    ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
+  }
+  await calls.run(
+    { kind: 'other', signal: undefined, bytes: 0, timeoutMs: Infinity },
+    (call, failed) => driver.begin(() => spawn(run(call)), failed)
+  )
+  return record
+}
+
 function* merge(
-  { ringPeer }: MemberRun,
+  { ringPeer }: Pick<MemberRun, 'ringPeer'>,
   { key, record }: Copy
 ): Task<keyof typeof refusals | undefined> {
   const { self, hints, operations } = ringPeer

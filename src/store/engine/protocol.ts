@@ -5,18 +5,25 @@
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import type { StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
+import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import type { StorageOperation } from '../../ports/storage.ts'
 import type { Position } from '../../protocol/feed/cursor.ts'
 import { Follower } from '../../protocol/feed/follower.ts'
 import { takeMintingId } from '../../protocol/membership/minting-id.ts'
 import { turnsSince } from '../../protocol/wire/versions.ts'
-import { mayMissWrites, ownersOf, partitionOfKey } from '../../protocol/partition/routing.ts'
+import {
+  isFullReplica,
+  mayMissWrites,
+  ownersOf,
+  partitionOfKey,
+  partitionOfList
+} from '../../protocol/partition/routing.ts'
 import type { Watched } from '../../protocol/requests/watched.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { PutCall } from '../../protocol/wire/messages.ts'
 import { countedOwners, writeQuorum } from './counted-peers.ts'
 import type { Driver } from './driver.ts'
+import { mayHaveOrphans } from '../../protocol/serverless/orphans.ts'
 
 /** A read of one key, or of one page of a list. */
 type ReadCall = Parameters<RingPeer['reads']['start']>[1]
@@ -47,6 +54,14 @@ export class Protocol {
   /** The members that this peer knows. */
   get members(): RingPeer['view'] {
     return this.#peer.view
+  }
+
+  /** The other members that are connected, and answer. */
+  get onlineMembers(): readonly PeerId[] {
+    const peer = this.#peer
+    return peer.view.present.filter(
+      other => peer.detector.isConnected(other) && peer.isReachable(other)
+    )
   }
 
   /** True for a peer with a client's ticket. */
@@ -80,6 +95,11 @@ export class Protocol {
   /** True while no other peer owns a partition. */
   get isOnlyOwner(): boolean {
     return this.#peer.ring().members.every(({ peerId }) => peerId === this.#peer.self)
+  }
+
+  /** True for a member of a fully replicated ring, whose own replica answers its calls. */
+  get isFullReplica(): boolean {
+    return isFullReplica(this.#peer)
   }
 
   /** True for a server that has the only replica of every key. */
@@ -163,6 +183,21 @@ export class Protocol {
     return peers.length === 1 || (hasNoServer && !this.holds(key))
   }
 
+  /** True if the owners of the list have said that they never received its partition. */
+  isOrphaned(list: Uint8Array): boolean {
+    const { orphans } = this.#peer
+    return orphans.size > 0 && orphans.has(partitionOfList(this.#peer.ring(), listPrefix(list)))
+  }
+
+  /** True if a cached copy of the key may be its last copy, because its owners are gone. */
+  mayHaveLastCopy(key: Uint8Array): boolean {
+    const { orphans } = this.#peer
+    return (
+      (orphans.size > 0 && orphans.has(this.partitionOf(key))) ||
+      (!this.isClient && mayHaveOrphans(this.#peer))
+    )
+  }
+
   /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
     const peer = this.#peer
@@ -193,6 +228,11 @@ export class Protocol {
     // A list item that other owners lack needs a kept copy too, so that a range read finds it.
     if (partsOf(key) !== undefined && peer.hints.holds(key)) return false
     return isOwner && peer.status === 'up' && !peer.gaps.isIn(partition)
+  }
+
+  /** True unless this peer has become an owner of the key without receiving its partition. */
+  hasReceived(key: Uint8Array): boolean {
+    return this.#peer.member?.lineage.isOrphaned(this.partitionOf(key)) !== true
   }
 
   /** Begins a read. Its outcome settles the call with this number. */

@@ -11,8 +11,8 @@ export interface FeedItem {
   readonly key: Uint8Array
   /**
    * With all its values, dots and its context, so it can be written with. A lone sibling may lack
-   * superseded writes, which owners need: never hand such a record to a replica. It is
-   * `emptyRecord` for an item whose tombstone has been reaped.
+   * superseded writes, which owners need: hand such a record to a replica only if it may be the
+   * last copy. It is `emptyRecord` for an item whose tombstone has been reaped.
    */
   readonly record: WholeRecord
   /** True when the item has no value. */

@@ -34,6 +34,7 @@ import { pastedAddresses } from './pasted-addresses.ts'
 import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import type { SupersededWrite } from '../../core/versions/record.ts'
+import { isFullyReplicated, replicasOfAll } from '../../core/ring/full-replication.ts'
 
 /** {@link PeerOptions} with every default filled in. */
 export interface CheckedPeerOptions {
@@ -128,7 +129,10 @@ export function checkPeerOptions(
   if (reader.get('cluster') === undefined)
     reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
   const replicas =
-    reader.get('replicas') === 'all' ? replicasMax : reader.integer('replicas', 3, 1, replicasMax)
+    reader.get('replicas') === 'all' ? replicasOfAll : reader.integer('replicas', 3, 1, replicasMax)
+  const isFull = isFullyReplicated({ replicas })
+  const quorum = isFull ? 1 : Math.min(2, replicas)
+  const settleMs = reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER)
   const secrets = secretsOption(reader)
   const authority = authorityOptions(reader)
   const isLocalOnly =
@@ -145,8 +149,8 @@ export function checkPeerOptions(
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
     replicas,
-    r: reader.integer('r', Math.min(2, replicas), 1, replicas, 'ERR_QUORUM_RANGE'),
-    w: reader.integer('w', Math.min(2, replicas), 1, replicas, 'ERR_QUORUM_RANGE'),
+    r: quorumOption(reader, 'r', quorum, replicas),
+    w: quorumOption(reader, 'w', quorum, replicas),
     timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
     weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
     durable: reader.boolean('durable', keepsData && defaults.durable),
@@ -169,7 +173,7 @@ export function checkPeerOptions(
       1000,
       Number.MAX_SAFE_INTEGER
     ),
-    settleMs: reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER),
+    settleMs: isFull ? 0 : settleMs,
     tombstoneGraceMs: reader.integer(
       'tombstoneGraceMs',
       tombstoneGraceMsDefault,
@@ -188,6 +192,15 @@ export function checkPeerOptions(
   checkAddresses?.(reader, checked)
   reader.finish()
   return checked
+}
+
+function quorumOption(
+  reader: OptionReader,
+  name: 'r' | 'w',
+  fallback: number,
+  replicas: number
+): number {
+  return reader.integer(name, fallback, 1, Math.min(replicas, replicasMax), 'ERR_QUORUM_RANGE')
 }
 
 function joinOption(reader: OptionReader, name: string): readonly string[] {
@@ -364,8 +377,8 @@ export function checkRequestOptions(
   if (options === undefined && author === undefined) return defaultRequest(peer)
   const reader = new OptionReader(`${call} options`, options, requestOptions[kind])
   const checked: CheckedRequestOptions = {
-    r: reader.integer('r', peer.r, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
-    w: reader.integer('w', peer.w, 1, peer.replicas, 'ERR_QUORUM_RANGE'),
+    r: quorumOption(reader, 'r', peer.r, peer.replicas),
+    w: quorumOption(reader, 'w', peer.w, peer.replicas),
     timeoutMs: reader.integer('timeoutMs', peer.timeoutMs, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
     sloppy: reader.boolean('sloppy', true),
     force: reader.boolean('force', false),

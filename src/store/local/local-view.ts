@@ -195,6 +195,7 @@ export class LocalView {
    */
   isReplicaWhole(list: Uint8Array): boolean {
     const anyItem = itemKey(list, Uint8Array.of(0))
+    if (!this.#parts.protocol.hasReceived(anyItem)) return false
     return this.#parts.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
   }
 
@@ -317,6 +318,7 @@ export class LocalView {
 
   #mayMissWrites(key: Uint8Array): boolean {
     const { options, protocol } = this.#parts
+    if (protocol.isFullReplica) return false
     return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
   }
 

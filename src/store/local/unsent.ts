@@ -4,7 +4,7 @@
  * `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { isInCharge, otherMembers } from '../../protocol/partition/routing.ts'
+import { isFullReplica, isInCharge, otherMembers } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { SyncState } from '../api/sync.ts'
 import { peerState } from '../cluster/peer-view.ts'
@@ -67,6 +67,14 @@ export function mayBeUnsent(
 ): boolean {
   const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
   return ringPeer.member?.hints.holds(key) === true || !isInCharge(ringPeer, key) || isLoneDevice
+}
+
+/** True if other members have stored all of this peer's writes that have left its outbox. */
+export function hasSharedAll(run: Pick<Run, 'ringPeer'>): boolean {
+  const { member } = run.ringPeer
+  return member !== undefined && isFullReplica(member)
+    ? member.unshared.isEmpty
+    : unsentKeys(run) === 0
 }
 
 /**

@@ -81,7 +81,8 @@ export class Projection<Row, Fault> implements MirrorReader {
   /** The same object until something changes. */
   snapshot(): Projected<Row, Fault> {
     const { order } = this.#parts.mirror.subject
-    const { from = 'kept', isWhole = false, isKnown = false } = this.#state ?? {}
+    const { from = 'kept', isKnown = false } = this.#state ?? {}
+    const isWhole = this.#state?.isWhole === true && this.#state.isOrphaned !== true
     const { names, all } = this.#rows
     // An edit that adds an entry pushes the last one out of a full window.
     const isCut = names.length > this.limit

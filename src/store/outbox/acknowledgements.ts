@@ -112,7 +112,8 @@ export class Acknowledgements {
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
     noteArrival(this.#parts, receipt)
-    const isHeld = isAtRisk && !durable && hasServers(this.#parts)
+    // A full replica keeps the write for good, so an absent server must not fill its outbox.
+    const isHeld = isAtRisk && !durable && hasServers(this.#parts) && !protocol.isFullReplica
     this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
   }
 

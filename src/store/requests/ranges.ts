@@ -64,6 +64,7 @@ export class Ranges {
     this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
     const markComplete = this.#view.pages.begin(range)
     const reading = await this.#read(range, asked)
+    if (this.#parts.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
     if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
     return reading
   }
@@ -230,10 +231,13 @@ export class Ranges {
   ): Promise<Reading> {
     if (!isWhole(record))
       return this.#reads.read(key, request, (await this.#view.find(key))?.confirmed)
+    const lastCopy = this.#parts.protocol.mayHaveLastCopy(key)
+      ? await this.#reads.lastCopy(key, record)
+      : undefined
     return this.#reads.answered(
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
-      { record, hintedCopy, isHere },
+      { record, hintedCopy: lastCopy ?? hintedCopy, isHere },
       mustBeMet(request, 'r')
     )
   }

@@ -11,6 +11,8 @@ import { aborted, isPatient } from '../engine/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../engine/run.ts'
+import { hasAll } from '../../protocol/requests/quorum-read.ts'
+import { hasValue } from '../local/stored-view.ts'
 
 type ReadParts = Pick<
   Run,
@@ -29,11 +31,17 @@ export interface Reading extends GetOutcome {
   readonly confirmed: WholeRecord
 }
 
+/** Hands a cached copy to the owners. Resolves to what is left of it after their graves. */
+export type RestoreCopy = (key: Uint8Array, cached: WholeRecord) => Promise<WholeRecord>
+
 export class Reads {
   readonly #parts: ReadParts
   readonly #view: LocalView
+  readonly #restore: RestoreCopy | undefined
 
-  constructor(parts: ReadParts, view: LocalView) {
+  /** A client has no replica, and so no `restore`. */
+  constructor(parts: ReadParts, view: LocalView, restore?: RestoreCopy) {
+    this.#restore = restore
     this.#view = view
     this.#parts = parts
   }
@@ -59,10 +67,12 @@ export class Reads {
     // owner has replied without it.
     const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
     const outcome = this.judged(key, asked, await this.#ask(key, request, known))
+    const mayLack = outcome.status === 'ok' && this.#parts.protocol.mayHaveLastCopy(key)
+    const lastCopy = mayLack ? await this.lastCopy(key, outcome.record) : undefined
     const reading = this.answered(
       key,
       outcome,
-      { record: outcome.record, hintedCopy: hinted, isHere: outcome.isHere },
+      { record: outcome.record, hintedCopy: lastCopy ?? hinted, isHere: outcome.isHere },
       isQuorumExplicit
     )
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isQuorumExplicit)
@@ -84,6 +94,17 @@ export class Reads {
   async hintedCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
     const { protocol } = this.#parts
     return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
+  }
+
+  /**
+   * The cached copy of the key, if it has writes that the owners' answer lacks. The owners that had
+   * those writes may all be gone, so the copy goes to the new owners, as in a read repair.
+   */
+  async lastCopy(key: Uint8Array, answer: WholeRecord): Promise<WholeRecord | undefined> {
+    if (!this.#view.kept.mayHave(key) && this.#view.watchesOf(key).length === 0) return undefined
+    const cached = (await this.#view.find(key))?.confirmed
+    if (cached === undefined || !hasValue(cached) || hasAll(answer, cached)) return undefined
+    return this.#restore?.(key, cached) ?? cached
   }
 
   /**

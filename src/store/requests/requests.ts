@@ -35,6 +35,7 @@ import {
 import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
 import { Writes, type PutOrigin } from './write.ts'
 import { waitOf, type ContextToken } from '../input/call-input.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 export interface RequestParts {
   readonly run: Run
@@ -328,7 +329,7 @@ export class Requests {
    */
   #warnOfQuorumGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#run.options
-    if (this.#hasWarnedOfQuorumGap || r + w > replicas) return
+    if (this.#hasWarnedOfQuorumGap || r + w > replicas || isFullyReplicated({ replicas })) return
     this.#hasWarnedOfQuorumGap = true
     logger.warn(
       'a read may miss the latest write: r and w together are not more than the number of owners',

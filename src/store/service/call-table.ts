@@ -61,6 +61,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   keys: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
   listen: { answer: 'result', isFrequent: false, isCounted: false, isEndless: true },
   sync: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
+  group: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   syncNews: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   writeFailed: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   outbox: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },

@@ -23,6 +23,8 @@ import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Link } from './link.ts'
 import { serviceOf, type Service } from './service.ts'
+import type { GroupState } from '../api/group.ts'
+import { groupOf } from './group.ts'
 
 const links = new WeakMap<Peer, DirectLink>()
 
@@ -119,6 +121,10 @@ export class DirectLink implements Link {
       follow: back => this.call('refused', { back }),
       decide: (id, decision) => this.call('decideRefused', {}, id, decision)
     }))
+  }
+
+  group(): GroupState {
+    return groupOf(this.#peer)
   }
 
   stop(): Promise<void> {

@@ -16,6 +16,7 @@ import type { CheckedPeerOptions } from '../input/options.ts'
 import type { Live } from '../../support/live.ts'
 import type { Stopped } from '../runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+import type { GroupState } from '../api/group.ts'
 
 export interface Link {
   readonly options: CheckedPeerOptions
@@ -38,6 +39,8 @@ export interface Link {
   listen(name: string): void
   sync(scope: CheckedScope): Live<SyncState>
   refused(): Live<readonly RefusedWrite[]>
+  /** `undefined` in a follower, which has to make the call `group`. */
+  group(): GroupState | undefined
   stop(): Promise<void>
 
   // These answer at once. In a follower they may be a second old.

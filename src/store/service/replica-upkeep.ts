@@ -8,6 +8,8 @@ import type { Run } from '../engine/run.ts'
 import { DroppedCopies } from '../local/dropped-copies.ts'
 import type { LocalView } from '../local/local-view.ts'
 import type { Outbox } from '../outbox/outbox.ts'
+import { restoreCopy } from '../engine/foreign-copies.ts'
+import type { RestoreCopy } from '../requests/reads.ts'
 
 export class ReplicaUpkeep {
   readonly dropped: DroppedCopies
@@ -31,6 +33,8 @@ export class ReplicaUpkeep {
       copies: view
     })
   }
+
+  readonly restoreCopy: RestoreCopy = (key, cached) => restoreCopy(this.#run, key, cached)
 
   /** Takes up what an earlier run has left. The outbox must be open. */
   resume(outbox: Outbox, hasExpiries: boolean): void {

@@ -35,6 +35,8 @@ import type { Lifecycle } from './lifecycle.ts'
 import type { MemberCode } from './member-code.ts'
 import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 import { emptyRecord } from '../../core/versions/record.ts'
+import type { GroupState } from '../api/group.ts'
+import { followGroup } from './group.ts'
 
 /** Whoever makes a call. */
 export interface Caller {
@@ -154,6 +156,7 @@ export function serviceOf(peer: Lifecycle) {
       }),
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) =>
       notifying(caller, peer.sync.live(scope).subscribe),
+    group: (caller: AskedCaller<GroupState>) => notifying(caller, tell => followGroup(peer, tell)),
     syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
     writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
     outbox: async (_caller: Caller) => {

@@ -341,9 +341,9 @@ async function startOn(
   const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
-  const reads = new Reads(parts, view)
   const upkeep: ReplicaUpkeep | undefined =
     memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
+  const reads = new Reads(parts, view, upkeep?.restoreCopy)
   const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
   kept.onFailure = error => driver.checkGone(error)
   void kept.load()

@@ -22,6 +22,7 @@ import type { AnswerOf, CallerOf, CallName, InputOf } from '../service/call-tabl
 import type { Link } from '../service/link.ts'
 import { carrier } from './carrier.ts'
 import type { Tab } from './tab.ts'
+import type { GroupState } from '../api/group.ts'
 
 const lookAgainMs = 250
 
@@ -137,6 +138,10 @@ export class TabLink implements Link {
 
   refused(): Live<readonly RefusedWrite[]> {
     return this.#tab.refusedWrites()
+  }
+
+  group(): GroupState | undefined {
+    return this.#tab.direct?.group()
   }
 
   stop(): Promise<void> {

@@ -395,6 +395,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #markComplete(spans: readonly Span[]): void {
+    if (this.#parts.peer.run.protocol.isOrphaned(this.watched.list)) return
     for (const span of spans)
       if (this.#isDiskIntact()) this.#parts.peer.view.kept.markComplete(this.watched.list, span)
   }

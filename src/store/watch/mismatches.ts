@@ -91,7 +91,7 @@ export class Mismatches {
    * The answer reaches the watch through the local view, as that of any read does, and cannot
    * remove a recent write there. Only an answer of all owners is applied here, and replaces the
    * item. If one owner is away, it may be the only one that has the write, so the write stays on
-   * the screen.
+   * the screen. A full replica shows what it stores, so its own answer is enough.
    */
   async #read(name: string, needsAllOwners: boolean): Promise<void> {
     const { peer, items } = this.#parts
@@ -99,6 +99,7 @@ export class Mismatches {
     if (item === undefined || !this.#mismatches.has(name)) return
     const { key, record, sourceRecord, learnedMs } = item
     const areAllOwners = (replied: readonly string[]): boolean =>
+      peer.run.protocol.isFullReplica ||
       peer.run.protocol.owners(key).every(owner => replied.includes(owner))
     const found = await this.#reads.key(
       key,

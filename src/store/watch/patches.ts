@@ -55,6 +55,8 @@ export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
    * them. A watch waits, because programs take its first value for the list.
    */
   readonly isFirstLoad?: boolean
+  /** True if the owners themselves may lack items. Callers are then not told `isWhole`. */
+  readonly isOrphaned?: boolean
 }
 
 export interface RangePatch {

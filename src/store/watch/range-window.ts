@@ -286,6 +286,7 @@ export class RangeWindow {
       next: edge === end ? undefined : itemNamed(watched.list, edge),
       isKnown: true,
       isFirstLoad,
+      isOrphaned: this.#peer.run.protocol.isOrphaned(watched.list),
       isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
       mark: this.mark
     }
@@ -297,8 +298,8 @@ function isSameState(a: RangeState, b: RangeState | undefined): boolean {
     a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
   return (
     isSameNext &&
-    (['from', 'isWhole', 'isKnown', 'isFirstLoad', 'isEditable', 'mark'] as const).every(
-      field => a[field] === b?.[field]
-    )
+    (
+      ['from', 'isWhole', 'isKnown', 'isFirstLoad', 'isOrphaned', 'isEditable', 'mark'] as const
+    ).every(field => a[field] === b?.[field])
   )
 }

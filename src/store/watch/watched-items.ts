@@ -201,7 +201,8 @@ export class WatchedItems {
   /**
    * True if no delete of this record can have been reaped yet: the device learned it recently, and
    * has not been away since, or still has to hand it to an owner. An owner that answers without the
-   * record then lags, or has lost it.
+   * record then lags, or has lost it. What may be the last copy stays too, until the read of its
+   * mismatch has looked for a grave.
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
     const { protocol, clock } = this.#parts.peer.run
@@ -209,7 +210,7 @@ export class WatchedItems {
     const isRecent =
       learnedMs >= this.#returnedMs &&
       Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
-    return isRecent || protocol.hasHint(key)
+    return isRecent || protocol.hasHint(key) || protocol.mayHaveLastCopy(key)
   }
 
   #show(item: MutableItem): void {

@@ -17,7 +17,7 @@ async function filled(
   options: Parameters<typeof clusterOf>[1] = {}
 ): Promise<Cluster> {
   const cluster = await clusterOf(peers, { trace: false, ...options })
-  await fill(cluster, ada, keys, Math.min(options.replicas ?? 3, peers))
+  await fill(cluster, ada, keys, Math.min(cluster.configuration.replicas, peers))
   await cluster.run(20_000)
   return cluster
 }

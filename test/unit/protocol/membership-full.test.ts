@@ -57,7 +57,7 @@ const leftOf = (index: number): MemberRecord => {
 function membershipOf(view: MembershipView) {
   io.begin(now)
   return loneMembership(io, {
-    configuration: { cluster: 'full' },
+    configuration: { cluster: 'full', partitions: 16, replicas: 3 },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
     random: prng(1),

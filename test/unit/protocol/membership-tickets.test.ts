@@ -47,7 +47,7 @@ function recordOf(index: number, issuer: typeof clusterKey | undefined): MemberR
 function membership() {
   io.begin(now)
   return loneMembership(io, {
-    configuration: { cluster: 'shop', keys: [clusterKey.peerId] },
+    configuration: { cluster: 'shop', partitions: 16, replicas: 3, keys: [clusterKey.peerId] },
     signer: simulatedSigner(peerName(0)),
     verifier: simulatedVerifier,
     random: prng(1),

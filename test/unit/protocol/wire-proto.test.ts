@@ -182,7 +182,12 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   },
   'view-records': { type: 'view-records', records: [member], wanted: [ada, ben] },
   'transfer-query': { type: 'transfer-query', rings: ring + ring, refill: 1025 },
-  'transfer-done': { type: 'transfer-done', rings: ring + ring, lacking: [ada] },
+  'transfer-done': {
+    type: 'transfer-done',
+    rings: ring + ring,
+    lacking: [ada],
+    unreceived: new Set([3])
+  },
   'fetch-range': {
     type: 'fetch-range',
     id: 9,
@@ -199,7 +204,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     status: 'ok',
     entries: [{ key, record }],
     isEnd: true,
-    hasGaps: true
+    hasGaps: true,
+    isOrphaned: true
   },
   'follow-list': {
     type: 'follow-list',
@@ -220,7 +226,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     last: key,
     isEnd: true,
     version: 7,
-    check: 8
+    check: 8,
+    isOrphaned: true
   },
   'list-changed': {
     type: 'list-changed',

@@ -1,0 +1,128 @@
+/**
+ * Remembers which partitions this peer has never received, in a ring where no server stores data.
+ *
+ * Suppose that Ada, Ben and Cy own a partition, close their tabs, and are evicted. Dee now owns it,
+ * with none of its copies: the partition is *orphaned*. Her gap ends with the evictions, or the
+ * partition would serve no reader ever again. But she must not call its lists complete.
+ *
+ * A partition counts as received only if it comes from a peer that has received it too, back to the
+ * founder of the ring. So the mark passes on to later owners, and ends when Ada, Ben or Cy is back.
+ */
+import type { MemberRecord } from '../../core/members/member-record.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import { unreceivedKey } from '../machine/storage-layout.ts'
+import { spawn } from '../machine/task.ts'
+import type { Membership } from '../membership/membership.ts'
+import { digestOfBoth, ownersInBoth } from '../membership/rings.ts'
+import type { Routing } from '../partition/routing.ts'
+import { partitionSet, rowCodec } from '../wire/fields.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import { isServerless } from './orphans.ts'
+
+const lineageRow = rowCodec('the unreceived partitions', { partitions: partitionSet(1) })
+const noPartitions: ReadonlySet<number> = new Set()
+
+export interface LineageParts {
+  readonly io: Io
+  readonly routing: Routing
+  readonly membership: Pick<Membership, 'knowsMembers' | 'view'>
+  readonly transfer: { mayOwe(partition: number): boolean }
+}
+
+export class Lineage extends Machine<LineageParts> {
+  /** Also has the partitions that this peer has handed over and dropped. */
+  #unreceived: ReadonlySet<number>
+  #before = this.parts.routing.rings()
+  readonly #isNewcomer = this.parts.membership.view.size <= 1
+
+  /** `row` is from {@link unreceivedKey}. */
+  constructor(parts: LineageParts, row: Uint8Array | undefined) {
+    super(parts)
+    this.#unreceived = lineageRow.decode(row)?.partitions ?? noPartitions
+  }
+
+  /** What a `transfer-done` of this peer says. */
+  get unreceived(): ReadonlySet<number> {
+    return isServerless(this.parts) ? this.#unreceived : noPartitions
+  }
+
+  /** True while this peer owns a partition that it has not received. */
+  get isLacking(): boolean {
+    const { routing } = this.parts
+    const { unreceived } = this
+    return (
+      unreceived.size > 0 &&
+      routing
+        .ring()
+        .partitionsOf(routing.self)
+        .some(partition => unreceived.has(partition))
+    )
+  }
+
+  isOrphaned(partition: number): boolean {
+    return this.#unreceived.has(partition) && isServerless(this.parts)
+  }
+
+  /** Call it before the transfer hears of the change, and begins a new pass. */
+  ringChanged(): void {
+    const { routing, membership, transfer } = this.parts
+    const before = this.#before
+    this.#before = routing.rings()
+    if (!isServerless(this.parts)) return this.#set([])
+    // The first owners of a ring have nobody to receive anything from.
+    const predecessors = membership.view.all().filter(member => this.#mayHaveOwned(member))
+    if (predecessors.length === 0) return
+    const all = Array.from({ length: routing.ring().partitions }, (_, partition) => partition)
+    if (this.#hasFoundOlderRing(predecessors)) return this.#set(all)
+    const isHere = (partition: number): boolean =>
+      ownersInBoth(before, partition).includes(routing.self) || transfer.mayOwe(partition)
+    this.#set(all.filter(partition => this.#unreceived.has(partition) || !isHere(partition)))
+  }
+
+  /** A member has given this peer all its copies of the partitions that this peer owns. */
+  given({ rings, unreceived }: MessageOf<'transfer-done'>): void {
+    const { routing } = this.parts
+    if (rings !== digestOfBoth(routing.rings())) return
+    this.#set(
+      [...this.#unreceived].filter(
+        partition => unreceived.has(partition) || !routing.ring().isOwner(routing.self, partition)
+      )
+    )
+  }
+
+  row(): BatchOperation {
+    const partitions = this.#unreceived
+    return partitions.size === 0
+      ? { type: 'delete', key: unreceivedKey }
+      : { type: 'put', key: unreceivedKey, value: lineageRow.encode({ partitions }) }
+  }
+
+  /** The record of an eviction does not say what weight the member had. */
+  #mayHaveOwned({ peerId, status, weight }: MemberRecord): boolean {
+    if (peerId === this.parts.routing.self) return false
+    return status === 'evicted' || (weight > 0 && (status === 'up' || status === 'leaving'))
+  }
+
+  /**
+   * A newcomer owns everything until it learns of the others, which proves nothing. One that came
+   * by a relay has founded a ring. It stays a founder if the other ring is so young that all its
+   * members still hold everything. Otherwise two founders would each wait for the other.
+   */
+  #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
+    const { routing, membership } = this.parts
+    if (!this.#isNewcomer || membership.knowsMembers) return false
+    return (
+      routing.isJoining(routing.self) ||
+      predecessors.length >= routing.ring().replicas ||
+      membership.view.goneCount > 0
+    )
+  }
+
+  /** The set only grows or only shrinks in one call, so its size tells a change. */
+  #set(partitions: readonly number[]): void {
+    if (partitions.length === this.#unreceived.size) return
+    this.#unreceived = new Set(partitions)
+    spawn(this.io.write([this.row()]))
+  }
+}

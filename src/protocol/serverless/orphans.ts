@@ -1,0 +1,33 @@
+/** What a reader knows of orphaned partitions, whose owners have never received them (`lineage.ts`). */
+import type { MembershipView } from '../../core/members/membership-view.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import { hasStoringServer } from '../membership/rings.ts'
+import type { Routing } from '../partition/routing.ts'
+
+interface OrphansParts {
+  readonly routing: Routing
+  readonly membership: { readonly view: MembershipView }
+}
+
+/** True if the partitions are shared out among tabs alone. */
+export function isServerless({ routing, membership }: OrphansParts): boolean {
+  return !isFullyReplicated(routing.ring()) && !hasStoringServer(membership.view)
+}
+
+/** True if evicted tabs may have taken the last replicas of a write with them. */
+export function mayHaveOrphans(parts: OrphansParts): boolean {
+  const { view } = parts.membership
+  return (
+    view.goneCount > 0 &&
+    isServerless(parts) &&
+    view.all().some(({ status }) => status === 'evicted')
+  )
+}
+
+/** The partitions that were orphaned by the last answer of their owners. */
+export class Orphans extends Set<number> {
+  told(partition: number, isOrphaned: boolean): void {
+    if (isOrphaned) this.add(partition)
+    else this.delete(partition)
+  }
+}
