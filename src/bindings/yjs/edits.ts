@@ -114,7 +114,10 @@ export class Edits {
       this.#stopFollowing = undefined
       this.#isRenewed = false
     }
-    if (progress.state === 'waiting for the network') this.#secure()
+    // With full replication, a member who is away may delete the document at any time.
+    const mayMeetDelete =
+      this.mayBeUnsent && progress.state === 'saved here' && progress.isPeerToPeer
+    if (progress.state === 'waiting for the network' || mayMeetDelete) this.#secure()
   }
 
   /** The edits cannot be sent, so the document may be deleted before they arrive. */

@@ -3,6 +3,7 @@ import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../support/live.ts'
 import { pause } from '../../support/surroundings.ts'
 import type { DocParts } from './parts.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /** As long as a put waits for the owners by default, before it resolves from the disk. */
 const answerWaitMs = 2500
@@ -22,6 +23,15 @@ export class Progress {
   get state(): SyncState {
     const states = this.#scopes.map(scope => scope.snapshot())
     return states.find(state => state !== 'on the server') ?? 'on the server'
+  }
+
+  /** True with full replication and no server, where edits never get further than `'saved here'`. */
+  get isPeerToPeer(): boolean {
+    const { peer } = this.#parts
+    return (
+      isFullyReplicated(peer.ring()) &&
+      !peer.members().some(({ durable, connection }) => durable && connection !== undefined)
+    )
   }
 
   /** Calls `listener` whenever `state` may have changed. Returns a function that unsubscribes. */

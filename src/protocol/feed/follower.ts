@@ -42,6 +42,7 @@ export interface FollowedPage extends Position {
   readonly isCurrent: boolean
   readonly check: number | undefined
   readonly owner: PeerId | undefined
+  readonly isOrphaned?: boolean
 }
 
 export interface Following {
@@ -350,6 +351,7 @@ export class Follower extends Machine<FollowerParts> {
       isCurrent: false,
       check: undefined,
       owner: this.owner,
+      isOrphaned: this.parts.orphans.has(this.#owners.partition),
       ...page
     }
     this.#currentAt = this.page.isCurrent ? this.page.owner : undefined

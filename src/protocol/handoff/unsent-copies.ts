@@ -39,7 +39,7 @@ export class UnsentCopies extends Machine<UnsentParts> {
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     const { routing, index, hints, coordinator, unshared } = this.parts
     // A full replica keeps no hints for absent members, so any of its keys may have such a write.
-    if (!unshared.isEmpty) return index.keys + coordinator.open.size
+    if (!unshared.areAllShared) return index.keys + coordinator.open.size
     const ring = routing.ring()
     const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
       this.#ownersWithCopies(partition).filter(peer => !doomed.includes(peer))

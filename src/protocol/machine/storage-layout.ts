@@ -96,7 +96,7 @@ export const settledRingKey: Uint8Array = metaKey('settled-ring')
 /** Meta row with the partitions that this peer has not received (`serverless/lineage.ts`). */
 export const unreceivedKey: Uint8Array = metaKey('unreceived/1')
 
-/** Meta row that is there while a full replica may have writes that no other member has. */
+/** Meta row with the dirty bits of a full replica (`serverless/unshared-writes.ts`). */
 export const unsharedKey: Uint8Array = metaKey('unshared/1')
 
 /** Meta row that is there when every record has its index row. */

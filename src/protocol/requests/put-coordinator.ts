@@ -223,7 +223,6 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { key, request } = this.#put
     let noted: readonly RowWrite[] = none
     const { ownHints } = this.#plan
-    const marks = this.#from === routing.self ? unshared.began(this.id) : none
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     return {
@@ -233,6 +232,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
       hints: record => {
         const own = hints.store(ownHints, key, record)
+        const marks = this.#from === routing.self ? unshared.began(this.id) : none
         if (noted === none && marks === none) return own
         return [...own, ...marks, ...noted.flatMap(({ batch }) => batch)]
       },
@@ -300,7 +300,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       coordinator.hasDiskFailed = false
       if (!this.#isReplicating) this.#replicate()
       this.reviewBy(this.nowMs + waits.replyMs)
-    } else this.parts.unshared.acknowledged(this.id)
+    } else this.parts.unshared.acknowledged(this.id, from)
     this.judge()
   }
 
@@ -328,7 +328,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   override end(): void {
     super.end()
-    this.parts.unshared.ended(this.id, this.#write !== undefined)
+    this.parts.unshared.ended(this.id)
     this.parts.coordinator.ended(this, this.#name)
   }
 

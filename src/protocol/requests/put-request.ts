@@ -12,7 +12,13 @@ import { none } from '../../core/containers/short-list.ts'
 import type { Affinity } from './affinity.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import { nextCoordinator, ownersOf, partitionOfKey, waits } from '../partition/routing.ts'
+import {
+  isFullReplica,
+  nextCoordinator,
+  ownersOf,
+  partitionOfKey,
+  waits
+} from '../partition/routing.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
 import { turnsSince, type WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
@@ -138,10 +144,11 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   /**
    * A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers
-   * any other that is as durable.
+   * any other that is as durable. A full replica takes no other, since it reads only its own copies.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { routing, member, affinity, puts } = this.parts
+    if (isFullReplica(routing)) return this.#tried.has(routing.self) ? undefined : routing.self
     const partition = partitionOfKey(routing.ring(), this.put.key)
     if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
       this.#tried.add(routing.self)

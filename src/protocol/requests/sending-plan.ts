@@ -52,14 +52,12 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
 }
 
 /**
- * With full replication, dozens of browsers may be away for weeks. They get no hints, because each
+ * With full replication, dozens of members may be away for weeks. They get no hints, because each
  * catches up by a Merkle comparison when it is back.
  */
 function ownersToServe(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)
-  return isFullReplica(routing)
-    ? owners.filter(owner => routing.isReachable(owner) || routing.isDurable(owner))
-    : owners
+  return isFullReplica(routing) ? owners.filter(owner => routing.isReachable(owner)) : owners
 }
 
 function reaches({ recipients, ownHints }: SendingPlan, owner: PeerId): boolean {

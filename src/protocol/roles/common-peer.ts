@@ -78,8 +78,8 @@ export interface RingPeerOptions
   readonly contactRow: Uint8Array | undefined
   /** From `unreceivedKey`. */
   readonly unreceivedRow?: Uint8Array | undefined
-  /** True if there is a row at `unsharedKey`. */
-  readonly hasUnsharedWrites?: boolean
+  /** From `unsharedKey`. */
+  readonly unsharedRow?: Uint8Array | undefined
   /** @default `gravesBytesMaxDefault` */
   readonly gravesBytesMax?: number
   /** Storage keys of the rows that the start found damaged. */

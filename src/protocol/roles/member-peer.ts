@@ -76,7 +76,7 @@ export class MemberPeer extends CommonPeer {
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
   readonly catchUp: CatchUp = new CatchUp(this)
-  readonly unshared: UnsharedWrites = new UnsharedWrites(this)
+  readonly unshared: UnsharedWrites
   readonly lineage: Lineage
   readonly gossip: Gossip
   readonly evictions: Evictions
@@ -137,7 +137,7 @@ export class MemberPeer extends CommonPeer {
     this.gaps = new Gaps(this)
     this.transfer = new Transfer(this, options.settledRing)
     this.lineage = new Lineage(this, options.unreceivedRow)
-    this.unshared.start(options.hasUnsharedWrites === true)
+    this.unshared = new UnsharedWrites(this, options.unsharedRow)
     this.entryPeers = options.entryPeers ?? []
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)

@@ -76,7 +76,7 @@ export interface StorageState {
   readonly settledRing: string
   readonly contactRow: Uint8Array | undefined
   readonly unreceivedRow: Uint8Array | undefined
-  readonly hasUnsharedWrites: boolean
+  readonly unsharedRow: Uint8Array | undefined
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
   readonly cutoffRows: readonly StorageRow[]
@@ -418,7 +418,7 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
 }
 
 /** What a few small rows say about the whole storage. */
-interface Marks extends Pick<StorageState, 'unreceivedRow' | 'hasUnsharedWrites'> {
+interface Marks extends Pick<StorageState, 'unreceivedRow' | 'unsharedRow'> {
   readonly format: number
   readonly ticketKeys: Uint8Array | undefined
   readonly hasExpiries: boolean
@@ -436,7 +436,7 @@ async function loadMarks(storage: Storage): Promise<Marks> {
     ticketKeys: unless(ticketKeys),
     hasExpiries: expiry !== undefined,
     unreceivedRow: unless(unreceived),
-    hasUnsharedWrites: unshared !== undefined
+    unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared
   }
 }
 

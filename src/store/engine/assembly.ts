@@ -105,7 +105,7 @@ export function createRingPeer(
     tombstoneGraceMs,
     contactRow: state.contactRow,
     unreceivedRow: state.unreceivedRow,
-    hasUnsharedWrites: state.hasUnsharedWrites,
+    unsharedRow: state.unsharedRow,
     gravesBytesMax: Math.min(
       gravesBytesMaxDefault,
       (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8

@@ -200,6 +200,7 @@ export class Protocol {
 
   /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
+    if (this.isFullReplica) return []
     const peer = this.#peer
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
     return this.owners(key)

@@ -51,6 +51,8 @@ export interface FeedPage {
   readonly check: number | undefined
   /** The owner that the page comes from; `undefined` while none answers. */
   readonly owner: PeerId | undefined
+  /** True if that owner has never received the list, and so may lack any item. */
+  readonly isOrphaned?: boolean
 }
 
 export interface FeedOptions {

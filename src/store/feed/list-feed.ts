@@ -144,10 +144,8 @@ class Feed implements ListFeed {
       this.#position = { cursor, last }
     this.#lastPage = { ...page, items: [] }
     const isSame = isCurrent === previous.isCurrent && equalBytes(page.cursor, previous.cursor)
-    if (
-      !this.#hasEnded &&
-      (items.length > 0 || reset || !isSame || (isCurrent && page.owner !== previous.owner))
-    )
+    const isOtherSource = page.owner !== previous.owner || page.isOrphaned !== previous.isOrphaned
+    if (!this.#hasEnded && (items.length > 0 || reset || !isSame || (isCurrent && isOtherSource)))
       yield page
   }
 

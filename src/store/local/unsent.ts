@@ -27,6 +27,11 @@ export function whereCopiesAre(run: Run, scope: (name: string) => boolean): Sync
     return peerState(ringPeer, connectivity) === 'isolated'
       ? 'waiting for the network'
       : 'saved here'
+  // A full replica keeps no hints for an absent server, and knows only of all its writes together.
+  if (ringPeer.member?.unshared.areAllOnServer === false)
+    return serversOf(ringPeer).some(server => ringPeer.isReachable(server))
+      ? 'saved here'
+      : 'waiting for the network'
   for (const [, state] of hintedCopies(run, scope)) return state
   return 'on the server'
 }
@@ -73,7 +78,7 @@ export function mayBeUnsent(
 export function hasSharedAll(run: Pick<Run, 'ringPeer'>): boolean {
   const { member } = run.ringPeer
   return member !== undefined && isFullReplica(member)
-    ? member.unshared.isEmpty
+    ? member.unshared.areAllShared
     : unsentKeys(run) === 0
 }
 

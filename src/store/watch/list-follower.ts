@@ -101,6 +101,7 @@ export class ListFollower implements WindowFeed {
     | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
     | undefined
   #isFilling = false
+  #isOrphaned = false
   /** True from the first page of a reset that has several, until the feed has caught up. */
   #hasPartOfDownload = false
   /**
@@ -291,7 +292,14 @@ export class ListFollower implements WindowFeed {
     const agrees = this.#compareChecks()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
+    this.#setOrphaned(page.isOrphaned === true)
     this.fillWindows()
+  }
+
+  #setOrphaned(isOrphaned: boolean): void {
+    if (isOrphaned === this.#isOrphaned) return
+    this.#isOrphaned = isOrphaned
+    this.#parts.changed()
   }
 
   #followSpans(page: FeedPage, isWhole: boolean): void {

@@ -32,7 +32,7 @@ async function room(seed: number) {
 }
 
 async function expectList(friend: Friend, ids: readonly string[], isWhole: boolean) {
-  const read = await friend.ask(peer => listOf(peer).range())
+  const read = await friend.ask(peer => listOf(peer).entries())
   expect([read.entries.map(({ id }) => id), read.isWhole]).toEqual([ids, isWhole])
   expect([friend.shownIds, friend.screen?.isWhole]).toEqual([ids, isWhole])
 }
