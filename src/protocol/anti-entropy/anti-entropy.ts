@@ -75,6 +75,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   *#synchronize(peer: PeerId): Task {
     const { comparisons, sender, absence, routing } = this.parts
     const { ringChanges } = comparisons
+    const markShared = this.parts.unshared.checkpoint(peer)
     let found = yield* this.#compare(peer)
     const seen = new Set(found.lacking.map(nameOf))
     if (found.status === 'ok' && seen.size > 0) {
@@ -85,10 +86,11 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     }
     if (found.status !== 'ok') return this.io.count(`comparison.${found.status}`)
     if (found.lacking.length === 0) this.io.count('comparison.equal')
+    if (found.lacking.length + found.later.size === 0) markShared()
     const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (lasting.length === 0 && found.later.size === 0)
       absence.heldBy(peer, sharedPartitions(routing, peer))
-    if (lasting.length === 0) return this.parts.unshared.verifyAt(peer)
+    if (lasting.length === 0) return
     this.#report(peer, lasting)
     sender.give(peer, lasting)
     if (found.later.size === 0) return

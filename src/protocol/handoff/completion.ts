@@ -51,7 +51,7 @@ export class Completion extends Machine<CompletionParts> {
    */
   readonly #queries = new Map<
     PeerId,
-    { readonly rings: string; readonly refill: number; pass?: object }
+    { readonly rings: string; readonly refill: number; pass?: object; markShared?: () => void }
   >()
   /** For which rings each member has given everything. */
   readonly #given = new Map<PeerId, string>()
@@ -100,6 +100,7 @@ export class Completion extends Machine<CompletionParts> {
       if (!routing.isReachable(peer)) this.#queries.delete(peer)
       if (!this.#queries.has(peer) || query.rings !== rings) continue
       if (query.pass !== transfer.pass) transfer.fill(peer)
+      query.markShared ??= this.parts.unshared.checkpoint(peer)
       query.pass = transfer.pass
       if (transfer.owes(peer)) continue
       if (graveExchange.owes(peer)) continue
@@ -117,7 +118,7 @@ export class Completion extends Machine<CompletionParts> {
         lacking: gaps.lackedFor(peer),
         unreceived: this.parts.lineage.unreceived
       })
-      this.parts.unshared.verifyAt(peer)
+      query.markShared?.()
     }
   }
 

@@ -197,7 +197,6 @@ export class MemberPeer extends CommonPeer {
       case 'transfer-done':
         this.catchUp.given(from, message)
         this.lineage.given(message)
-        this.unshared.verifyAt(from)
         return this.completion.given(from, message)
       case 'transfer-query':
         return isServing ? this.completion.queried(from, message) : undefined

@@ -4,8 +4,7 @@
  *
  * One dirty bit answers each question for all writes. The bits are stored in the batch of each
  * write, so they are right after a crash too. A write is shared once another member acknowledges it.
- * Writes that nobody has acknowledged are shared once a Merkle comparison finds that a member lacks
- * nothing.
+ * Writes that nobody has acknowledged are shared once a Merkle exchange with a member has ended.
  */
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -13,16 +12,12 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { unsharedKey } from '../machine/storage-layout.ts'
-import { spawn, type Task } from '../machine/task.ts'
-import type { Comparisons } from '../partition/comparison.ts'
-import type { KeyIndex } from '../partition/key-index.ts'
+import { spawn } from '../machine/task.ts'
 import type { Routing } from '../partition/routing.ts'
 
 export interface UnsharedParts {
   readonly io: Io
   readonly routing: Routing
-  readonly index: KeyIndex
-  readonly comparisons: Comparisons
 }
 
 /** The own writes that no peer of some kind is known to have. */
@@ -31,7 +26,7 @@ class Backlog {
   readonly open = new Set<number>()
   /** Counts the puts that have ended without that acknowledgement. */
   missed: number
-  /** That count when the last successful comparison began. */
+  /** That count when the last successful exchange began. */
   verified = 0
 
   constructor(wasDirty: boolean) {
@@ -84,23 +79,21 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
     for (const backlog of this.#both) if (backlog.open.delete(id)) backlog.missed += 1
   }
 
-  /** The two replicas are probably equal by now, as after one has caught up with the other. */
-  verifyAt(peer: PeerId): void {
-    const backlogs = this.#backlogsOf(peer).filter(({ missed, verified }) => verified < missed)
-    if (backlogs.length > 0) spawn(this.#verify(peer, backlogs))
-  }
-
-  *#verify(peer: PeerId, backlogs: readonly Backlog[]): Task {
-    const { routing, index, comparisons } = this.parts
-    // A comparison covers the partitions that both peers own, and would find nothing without any.
-    const areOwners = [routing.self, peer].every(each => routing.ring().isMember(each))
-    if (!areOwners || !index.isComplete) return
-    const compared = backlogs.map(backlog => ({ backlog, missed: backlog.missed }))
-    const { status, lacking, later } = yield* comparisons.compare(peer, [{ depth: 0, prefix: 0 }])
-    if (status !== 'ok' || lacking.length + later.size > 0) return
-    for (const { backlog, missed } of compared)
-      backlog.verified = Math.max(backlog.verified, missed)
-    this.#storeIfClean(backlogs)
+  /**
+   * A Merkle exchange with the peer begins. Returns the function to call once the peer has all that
+   * is here now. Writes that end meanwhile need another exchange.
+   */
+  checkpoint(peer: PeerId): () => void {
+    const covered = this.#backlogsOf(peer)
+      .filter(({ missed, verified }) => verified < missed)
+      .map(backlog => ({ backlog, missed: backlog.missed }))
+    return () => {
+      // A peer that owns nothing lacks nothing.
+      if (!this.parts.routing.ring().isMember(peer)) return
+      for (const { backlog, missed } of covered)
+        backlog.verified = Math.max(backlog.verified, missed)
+      this.#storeIfClean(covered.map(({ backlog }) => backlog))
+    }
   }
 
   get #both(): readonly Backlog[] {
@@ -111,7 +104,7 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
     return this.parts.routing.isDurable(peer) ? this.#both : [this.#ofMembers]
   }
 
-  /** If this write fails, the next run only makes one needless comparison. */
+  /** If this write fails, the next run says "not shared" until it meets a member. */
   #storeIfClean(changed: readonly Backlog[]): void {
     if (changed.some(({ isDirty }) => !isDirty)) spawn(this.io.write([this.row()]))
   }

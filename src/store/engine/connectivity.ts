@@ -6,10 +6,10 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { joinAddressesMax } from '../../core/limits.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { Refusal } from '../../ports/network.ts'
-import { isFullReplica, waits } from '../../protocol/partition/routing.ts'
+import { isFullReplica, otherMembers, waits } from '../../protocol/partition/routing.ts'
 import type { RingPeer } from '../../protocol/ring-peer.ts'
 import type { JoinRefusal } from '../api/status.ts'
-import { within } from '../runtime/wait.ts'
+import { pause, within } from '../runtime/wait.ts'
 import { countedOf } from './counted-peers.ts'
 import { joinRefusalOf } from './refusals.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -349,6 +349,30 @@ export class Connectivity {
       () =>
         (this.isOnline || (ringPeer.member?.index.keys ?? 0) > 0) && canRead(ringPeer, options.r),
       options.timeoutMs
+    )
+  }
+
+  /**
+   * For a full replica that is new and empty: resolves when a member has given it everything, when
+   * nobody turns out to be online, or after its `timeoutMs`. Its first read would else be empty.
+   */
+  async firstCaughtUp(): Promise<void> {
+    const { ringPeer, options, clock } = this.#parts
+    const untilMs = clock.monotonicMs() + options.timeoutMs
+    const isDecided = (): boolean =>
+      ringPeer.member?.catchUp.hasCompleted === true ||
+      this.#isRefusedByAll() ||
+      !this.#mayMeetOwner()
+    // The network does not report failed dials.
+    while (!this.#isStopped && clock.monotonicMs() < untilMs && !isDecided())
+      await pause(clock, diallingMs.look)
+  }
+
+  #mayMeetOwner(): boolean {
+    const { ringPeer, network } = this.#parts
+    if (!ringPeer.membership.knowsMembers) return this.isOnline || this.#hasHope()
+    return otherMembers(ringPeer).some(
+      peer => ringPeer.isReachable(peer) || network.obstacle?.(peer) === undefined
     )
   }
 

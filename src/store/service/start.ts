@@ -156,7 +156,9 @@ async function startLifecycle(
   await started.indexed
   // A returning device can serve its local copies at once.
   const isNewcomer = !started.hasMetOthers && checked.join.length > 0 && tickets?.isAwaited !== true
-  if (isNewcomer) await connectivity.firstReadable()
+  if (protocol.isFullReplica) {
+    if (!started.hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
+  } else if (isNewcomer) await connectivity.firstReadable()
   else if (checked.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
   // The storage may have been lost and reopened meanwhile.
   const { refusal } = started.run.connectivity
