@@ -18,6 +18,7 @@ import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
 import { sharedPartitions } from '../partition/co-owners.ts'
+import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 export const antiEntropyMs = {
   /** Time in which a peer compares itself once with each co-owner. */
@@ -33,6 +34,7 @@ export const antiEntropyMs = {
 export interface AntiEntropyParts extends TransferParts {
   readonly transfer: Transfer
   readonly absence: Absence
+  readonly unshared: UnsharedWrites
   readonly random: Prng
 }
 
@@ -73,6 +75,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   *#synchronize(peer: PeerId): Task {
     const { comparisons, sender, absence, routing } = this.parts
     const { ringChanges } = comparisons
+    const markShared = this.parts.unshared.checkpoint(peer)
     let found = yield* this.#compare(peer)
     const seen = new Set(found.lacking.map(nameOf))
     if (found.status === 'ok' && seen.size > 0) {
@@ -83,6 +86,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     }
     if (found.status !== 'ok') return this.io.count(`comparison.${found.status}`)
     if (found.lacking.length === 0) this.io.count('comparison.equal')
+    if (found.lacking.length + found.later.size === 0) markShared()
     const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (lasting.length === 0 && found.later.size === 0)
       absence.heldBy(peer, sharedPartitions(routing, peer))

@@ -156,7 +156,9 @@ async function startLifecycle(
   await started.indexed
   // A returning device can serve its local copies at once.
   const isNewcomer = !started.hasMetOthers && checked.join.length > 0 && tickets?.isAwaited !== true
-  if (isNewcomer) await connectivity.firstReadable()
+  if (protocol.isFullReplica) {
+    if (!started.hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
+  } else if (isNewcomer) await connectivity.firstReadable()
   else if (checked.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
   // The storage may have been lost and reopened meanwhile.
   const { refusal } = started.run.connectivity
@@ -341,9 +343,9 @@ async function startOn(
   const outbox: Outbox = new Outbox(parts, kept.makingRoom())
   const view = new LocalView(parts, kept, outbox)
   outbox.view = view
-  const reads = new Reads(parts, view)
   const upkeep: ReplicaUpkeep | undefined =
     memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
+  const reads = new Reads(parts, view, upkeep?.restoreCopy)
   const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
   kept.onFailure = error => driver.checkGone(error)
   void kept.load()
