@@ -109,6 +109,8 @@ export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
   relays(): readonly RelayStatus[]
+  /** Ends all penalties and backoffs. */
+  redial(): void
   /** Why a peer, a relay, or an address to join by, is not reached directly. */
   obstacle(target: string): Obstacle | undefined
 }

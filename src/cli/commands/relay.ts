@@ -76,7 +76,9 @@ export const relayCommand: Command = {
     try {
       const { url } = relay
       await terminal.print(
-        invocation.switch('json') ? printableJson({ event: 'ready', url }) : `The relay listens at ${url}`
+        invocation.switch('json')
+          ? printableJson({ event: 'ready', url })
+          : `The relay listens at ${url}`
       )
       if (!terminal.interrupted.aborted) await once(terminal.interrupted, 'abort')
       return exitCode.ok

@@ -1,0 +1,67 @@
+/** The option `relays` of `createPeer`. */
+import { expect, onTestFinished, test } from 'vitest'
+import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { testRandom } from '../../setup/network-peers.ts'
+import { eventually, until } from '../../setup/until.ts'
+import { testRelay } from './fixtures.ts'
+
+const secret = createSecret()
+
+async function friend(options: Partial<PeerOptions>): Promise<Peer> {
+  const peer = await createPeer({
+    cluster: 'friends',
+    secret,
+    replicas: 'all',
+    storage: 'memory',
+    listen: [],
+    ...options
+  })
+  onTestFinished(() => peer.stop())
+  return peer
+}
+
+test('a newcomer gets a list of 1 MB through the relay, which is no member', async () => {
+  const { url } = await testRelay()
+  const ada = await friend({ relays: url })
+  for (let item = 0; item < 100; item++)
+    await ada.put(['list', `${item}`], undefined, testRandom.bytes(10_000))
+  const ben = await friend({ relays: [url, `${url}/`] })
+  await until(() => ben.status().keys === 100)
+  const { peerId: peer } = ada.status()
+  expect(ben.status()).toMatchObject({
+    members: 2,
+    relays: [{ connected: true, obstacle: undefined }],
+    connections: [{ peer }],
+    links: [{ peer, way: 'relayed' }]
+  })
+  await ada.cutNetwork(true)
+  await eventually(() =>
+    expect(ben.status().links).toMatchObject([
+      { way: 'none', obstacle: { message: expect.stringContaining('closed, or is offline') } }
+    ])
+  )
+})
+
+test('peers that can dial each other leave the circuit', async () => {
+  const options = { relays: (await testRelay()).url, listen: ['/ip4/127.0.0.1/tcp/0'] }
+  const [ada] = [await friend(options), await friend(options)]
+  await eventually(() => expect(ada.status().connections).toMatchObject([{ transport: 'tcp' }]))
+})
+
+test('bad relays and secrets are refused, and not quoted', async () => {
+  const { url } = await testRelay()
+  const invented = 'seven plain words that somebody might just pick'
+  const cases: readonly (readonly [Partial<PeerOptions>, string])[] = [
+    [{ relays: new URL(url).host }, 'ERR_OPTIONS'],
+    [{ relays: `${url} ` }, 'ERR_OPTIONS'],
+    [{ relays: `${url}/#${secret}` }, 'ERR_OPTIONS'],
+    [{ relays: Array<string>(9).fill(url) }, 'ERR_OPTIONS'],
+    [{ relays: url, secret: undefined }, 'ERR_SECRET_REQUIRED'],
+    [{ relays: url, secret: [secret, invented] }, 'ERR_SECRET_REQUIRED']
+  ]
+  for (const [options, code] of cases)
+    await expect(friend(options)).rejects.toMatchObject({
+      code,
+      message: expect.not.stringContaining(secret)
+    })
+})
