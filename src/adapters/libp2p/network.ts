@@ -403,8 +403,20 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #connectionClosed(connection: Connection): void {
     this.#sessions.get(connection.id)?.abort(undefined)
     if (this.#stopping !== undefined) return
+    this.#resumeGossip(connection)
     this.#mesh?.review()
     this.#updateAddresses()
+  }
+
+  /**
+   * Gossipsub keeps its stream on the first connection to a peer, and opens no other when that one
+   * is replaced, as a circuit is by WebRTC. Meeting the peer again makes it open one.
+   */
+  #resumeGossip({ remotePeer }: Connection): void {
+    const session = this.#table.current(remotePeer.toString() as PeerId)
+    if (session === undefined || this.#handlers?.clients?.has(session.peer) === true) return
+    for (const connection of this.#host?.libp2p.getConnections(remotePeer) ?? [])
+      if (this.#sessions.get(connection.id) === session) this.#mesh?.meet(connection)
   }
 
   #accept(lane: LaneName, stream: Stream, connection: Connection): void {

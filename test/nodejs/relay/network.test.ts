@@ -47,6 +47,7 @@ test('WebRTC replaces the circuit, and carries gossip after the relay has gone',
   const ada = await networkAt(relay, { listen: ['/webrtc'] }, handlers)
   const ben = await networkAt(relay)
   await until(() => [ada, ben].every(each => each.connections()[0]?.transport === 'webrtc'))
+  await until(() => sampleOf(relay, 'circuits') === 0)
   await relay.stop()
   await until(() => {
     ben.publish(testRandom.bytes(8))

@@ -331,8 +331,8 @@ export class Dialler {
       .dial(attempt.address.multiaddr, {
         signal: AbortSignal.any([cancelled, timeout.signal]),
         // When two peers dial each other through one relay, both circuits have the same address.
-        // Without `force`, libp2p aborts the outbound one at each end, and none is left.
-        force: isUpgrade || attempt.address.relayed
+        // Without `force`, libp2p aborts one of them, which may be the one in use.
+        force: isUpgrade || this.#context.isAnnounced?.(attempt.address) === true
       })
       .catch((error: unknown) => {
         throw timeout.signal.aborted
