@@ -33,9 +33,10 @@ test('pages upgrade to WebRTC, which outlives the relay, and one without it is f
   let relay = await startRelay({ port: 0 })
   const site = await serveTabPage(new URL('../setup/relay-page.ts', import.meta.url))
   const browser = await startBrowser()
-  onTestFinished(
-    async () => void (await Promise.all([browser.close(), relay.stop(), site.close()]))
-  )
+  onTestFinished(async () => {
+    site.close()
+    await Promise.all([browser.close(), relay.stop()])
+  })
   const options = { secret: createSecret(), relays: relay.url }
   const errors: Error[] = []
   const open = async (script = ''): Promise<Page> => {

@@ -104,6 +104,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'pages use three edge peers through one address of nginx and of Caddy',
     needsBuild: true
   },
+  relay: {
+    script: 'relay/run.ts',
+    shows: 'one relay serves 1,000 peers, a class of 36, and pages behind nginx and Caddy',
+    needsBuild: true
+  },
   everywhere: {
     script: 'everywhere/run.ts',
     shows: 'the package works with the usual bundlers and browsers'

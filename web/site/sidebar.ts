@@ -83,6 +83,7 @@ const running: Floor = {
       ['Growing to three machines', 'docs/growing.md'],
       ['Running servers', 'docs/operating/servers.md'],
       ['Networking', 'docs/operating/networking.md'],
+      ['Running a relay', 'docs/operating/relay.md'],
       ['Membership', 'docs/operating/membership.md']
     ],
     'New versions': [
@@ -164,6 +165,7 @@ const reference: Floor = {
       ['dynamesh/agree', 'docs/reference/calls/agree.md'],
       ['dynamesh/derive', 'docs/reference/calls/derive.md'],
       ['dynamesh/http', 'docs/reference/calls/http.md'],
+      ['dynamesh/relay', 'docs/reference/calls/relay.md'],
       ['dynamesh/testing', 'docs/reference/calls/testing.md']
     ]
   }

@@ -337,6 +337,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const dialled = this.#dialler.obstacles.get(target)
     const rendezvous = this.#rendezvous
     if (rendezvous === undefined || this.#reach(target as PeerId) !== 'not') return dialled
+    // A cluster that is also joined by address has servers, which need not be at a relay.
+    if (dialled !== undefined && this.#options.join.length > 0) return dialled
     if (isKeyId(target)) return rendezvous.obstacle(target as PeerId, dialled)
     return rendezvous.statuses().find(({ url }) => url === target)?.obstacle ?? dialled
   }

@@ -34,7 +34,7 @@ test('a newcomer gets a list of 1 MB through the relay, which is no member', asy
     connections: [{ peer }],
     links: [{ peer, way: 'relayed' }]
   })
-  await ada.cutNetwork(true)
+  ada.cutNetwork(true)
   await eventually(() =>
     expect(ben.status().links).toMatchObject([
       { way: 'none', obstacle: { message: expect.stringContaining('closed, or is offline') } }

@@ -32,6 +32,7 @@ export const entries = [
   'entry/better-auth',
   'entry/tanstack',
   'entry/http',
+  'entry/relay',
   'entry/testing'
 ] as const
 

@@ -87,6 +87,9 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
   Connections: [
     'connectionsMaxNodejs',
     'connectionsMaxBrowser',
+    'relaysMax',
+    'relayCircuitsMax',
+    'relayQueuedBytesMax',
     'handshakesPerSecondMax',
     'joinAddressesMax',
     'iceServersMax',

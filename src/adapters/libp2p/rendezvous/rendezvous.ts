@@ -93,6 +93,9 @@ export class RelayRendezvous implements Rendezvous {
     if (dialled?.reason === 'refused') return dialled
     if (this.addressesOf(peer).length > 0)
       return dialled && { reason: 'no-answer', message: 'It is at a relay, but does not answer.' }
+    // The first attempt at a relay is still under way, and the peer may be there.
+    if (this.statuses().some(({ connected, obstacle }) => !connected && obstacle === undefined))
+      return undefined
     const message = this.#clients.some(({ socket }) => socket !== undefined)
       ? 'It is at no relay that this peer reaches: it was closed, or is offline.'
       : 'This peer reaches no relay, so it cannot tell whether the other is online.'

@@ -19,15 +19,17 @@ export interface Relay {
   /** Its URL on this machine, for the option `relays`. Peers elsewhere take the URL of its proxy. */
   readonly url: string
   /** What `/metrics` answers, in the text format of Prometheus. */
-  metrics(): string
+  readonly metrics: () => string
   /** Ends all its connections, and closes its port. A `server` of your own stays open. */
-  stop(): Promise<void>
+  readonly stop: () => Promise<void>
 }
 
 /**
  * Starts a relay for any number of clusters. It introduces the peers of a cluster to each other, and
  * forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing.
  * Rejects with `ERR_OPTIONS` or `ERR_LISTEN`.
+ *
+ * @example const relay = await startRelay({ port: 4310, origins: ['https://lists.example'] })
  */
 export async function startRelay(options: RelayOptions = {}): Promise<Relay> {
   const settings = relaySettings(options)
