@@ -5,8 +5,9 @@ import { shortPeer } from './short-peer.ts'
 export function linkLines({
   connections,
   links,
-  joinFailures
-}: Pick<PeerStatus, 'connections' | 'links' | 'joinFailures'>): readonly string[] {
+  joinFailures,
+  relays = []
+}: Pick<PeerStatus, 'connections' | 'links' | 'joinFailures' | 'relays'>): readonly string[] {
   const reasons = new Map(
     links.map(({ peer, obstacle }) => [peer, obstacle === undefined ? '' : `. ${obstacle.message}`])
   )
@@ -18,6 +19,9 @@ export function linkLines({
     ),
     ...links.filter(({ way }) => way === 'on-demand').map(({ peer }) => line(peer, 'on demand')),
     ...links.filter(({ way }) => way === 'none').map(({ peer }) => line(peer, 'not connected')),
-    ...joinFailures.map(({ address, message }) => `${address} not joined. ${message}`)
+    ...joinFailures.map(({ address, message }) => `${address} not joined. ${message}`),
+    ...relays.flatMap(({ url, obstacle }) =>
+      obstacle === undefined ? [] : [`${url} not connected. ${obstacle.message}`]
+    )
   ]
 }

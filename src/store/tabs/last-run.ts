@@ -41,6 +41,13 @@ export function lastRunRow(
       connections: [],
       links: [],
       joinFailures: [],
+      ...(running.status.relays && {
+        relays: running.status.relays.map(({ url }) => ({
+          url,
+          connected: false,
+          obstacle: undefined
+        }))
+      }),
       networkCut: false
     },
     members: running.members.map(member =>
