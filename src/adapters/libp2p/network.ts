@@ -330,7 +330,24 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
    * chooses would not be enough, because most of them may be away.
    */
   #isMeshed(peer: PeerId): boolean {
-    return this.#rendezvous?.isAmongFew(peer, this.#connectionsMax - spareConnections) === true
+    return (
+      this.#rendezvous !== undefined &&
+      this.#rendezvous.peerCount <= this.#connectionsMax - spareConnections &&
+      this.#rendezvous.addressesOf(peer).length > 0
+    )
+  }
+
+  /**
+   * Where a full mesh would take every connection, a peer stops dialling early. The next newcomer
+   * would otherwise be refused by everybody, and stay in a ring of its own.
+   */
+  #isFull(): boolean {
+    if (this.#connections >= this.#connectionsMax) return true
+    if ((this.#rendezvous?.peerCount ?? 0) < this.#connectionsMax) return false
+    const kept = this.#table
+      .currents()
+      .filter(({ peer }) => this.#handlers?.distant(peer) === undefined)
+    return kept.length >= this.#connectionsMax - spareConnections
   }
 
   #obstacleOnline(target: string): Obstacle | undefined {
@@ -566,7 +583,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       reach: peer => this.#reach(peer),
       dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
-      isFull: () => this.#connections >= this.#connectionsMax,
+      isFull: () => this.#isFull(),
       isDistant: peer => this.#handlers?.distant(peer) !== undefined && !this.#isMeshed(peer),
       dial: (peer, addresses, present, signal, failures) =>
         this.#dialler.dial(peer, addresses, present, signal, failures),

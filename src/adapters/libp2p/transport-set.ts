@@ -154,8 +154,8 @@ export interface Rendezvous {
   isRelay(id: PeerId | undefined): boolean
   /** The addresses of a peer at the relays where it is now. */
   addressesOf(peer: PeerId): readonly string[]
-  /** True if the peer is at a relay, and no relay has more than `countMax` other peers. */
-  isAmongFew(peer: PeerId, countMax: number): boolean
+  /** The other peers at the relay that has the most. */
+  readonly peerCount: number
   statuses(): readonly RelayStatus[]
   /** Why a peer has no connection. `dialled` is why its last dial has failed. */
   obstacle(peer: PeerId, dialled: Obstacle | undefined): Obstacle | undefined

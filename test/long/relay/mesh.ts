@@ -65,7 +65,8 @@ export async function mesh(url: string): Promise<void> {
   )
   console.log(`24 members are fully meshed, and have lost ${lostLinks} links`)
   assert.equal(lostLinks, 0)
-  await growTo(36)
+  // With 33 members, a full mesh would leave no connection for the next.
+  for (const count of [32, 33, 34, 36]) await growTo(count)
   console.log('36 members have one ring')
   await Promise.all(peers.map(peer => peer.stop()))
 }

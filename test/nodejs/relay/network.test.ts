@@ -59,7 +59,7 @@ test('WebRTC replaces the circuit, and carries gossip after the relay has gone',
 test('two peers that dial each other at once keep their link', async () => {
   const relay = await testRelay()
   const handlers = { disconnected: vi.fn(), frame: vi.fn() }
-  const metrics = { count: vi.fn(), gauge: vi.fn() }
+  const metrics = { count: vi.fn(), gauge: vi.fn(), snapshot: () => ({}) }
   const ada = await networkAt(relay, { metrics }, handlers)
   const ben = await networkAt(relay, { metrics }, handlers)
   await meshed(ada, ben)
@@ -130,6 +130,18 @@ test('the few who are online connect, also if the ring does not make them neighb
     await meshed(...networks)
   }
   expect(sampleOf(relay, 'circuits')).toBeGreaterThanOrEqual(6)
+})
+
+test('a group that has outgrown its connections keeps room for a newcomer', async () => {
+  const [relay, connectionsMax] = [await testRelay(), 10]
+  const networks = []
+  while (networks.length < connectionsMax) networks.push(await networkAt(relay, { connectionsMax }))
+  await meshed(...networks)
+  for (let late = 0; late < 2; late++) {
+    const newcomer = await networkAt(relay, { connectionsMax })
+    await until(() => newcomer.connections().length > 0)
+    expect(newcomer.connections().length).toBeLessThan(connectionsMax)
+  }
 })
 
 describe('the obstacle of a relay', () => {

@@ -4,7 +4,6 @@ import type { PeerId } from '../../../core/identifiers.ts'
 import { membersMax, relayCircuitsMax } from '../../../core/limits.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Obstacle } from '../../../ports/network.ts'
-import { printable } from '../../../support/escape.ts'
 import { patientDialMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
@@ -104,7 +103,8 @@ export class RelaySocket {
       case 'registered':
         return this.#registered()
       case 'refused':
-        return this.close(refusal(printable(message.message)))
+        // The sentence ends up in terminals, where control characters would act.
+        return this.close(refusal(message.message.replace(/[^ -~]/g, '?')))
       case 'arrived':
         return this.#arrived(message)
       case 'left':

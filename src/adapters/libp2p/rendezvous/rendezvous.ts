@@ -78,11 +78,8 @@ export class RelayRendezvous implements Rendezvous {
     return this.#clients.flatMap(client => client.addressesOf(peer))
   }
 
-  isAmongFew(peer: PeerId, countMax: number): boolean {
-    return (
-      this.#clients.every(({ socket }) => (socket?.peers.size ?? 0) <= countMax) &&
-      this.#clients.some(({ socket }) => socket?.peers.has(peer) === true)
-    )
+  get peerCount(): number {
+    return Math.max(...this.#clients.map(({ socket }) => socket?.peers.size ?? 0))
   }
 
   statuses(): readonly RelayStatus[] {
