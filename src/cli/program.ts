@@ -51,12 +51,12 @@ const floors: Readonly<Record<string, Loaders>> = {
   'The parts below': {
     demo: async () => (await import('./commands/demo.ts')).demoCommand,
     start: async () => (await import('./commands/start.ts')).startCommand,
-    relay: async () => (await import('./commands/relay.ts')).relayCommand,
     get: async () => (await import('./commands/get.ts')).getCommand,
     put: async () => (await import('./commands/put.ts')).putCommand,
     delete: async () => (await import('./commands/delete.ts')).deleteCommand,
     keys: async () => (await import('./commands/keys.ts')).keysCommand,
     ring: async () => (await import('./commands/ring.ts')).ringCommand,
+    relay: async () => (await import('./commands/relay.ts')).relayCommand,
     secret: async () => (await import('./commands/secret.ts')).secretCommand,
     key: async () => (await import('./commands/key.ts')).keyCommand,
     id: async () => (await import('./commands/id.ts')).idCommand,
