@@ -441,6 +441,11 @@ export interface ErrorTable {
    */
   ERR_SECRET_REQUIRED: 'ConfigError'
   /**
+   * An invite link is cut short or damaged, so nothing was joined.
+   * @remedy Ask for the link again, and copy all of it. In a shell, put it in quotes.
+   */
+  ERR_INVITE: 'ConfigError'
+  /**
    * The secret is empty, is easy to guess, or is not one line of text. Or a file has something
    * beside it, such as quotes, that may or may not belong to it.
    * @remedy Make one with `createSecret()` or `dynamesh secret`, or take away what the message

@@ -97,6 +97,7 @@ const CODES: {
   ERR_NODE_VERSION: ['ConfigError', false],
   ERR_INSECURE_CONTEXT: ['ConfigError', false],
   ERR_SECRET_REQUIRED: ['ConfigError', false],
+  ERR_INVITE: ['ConfigError', false],
   ERR_SECRET_WEAK: ['ConfigError', false],
   ERR_NETWORK: ['NetworkError', true],
   ERR_USAGE: ['UsageError', false],

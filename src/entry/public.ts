@@ -114,6 +114,10 @@ export {
   type WriteOutcome
 } from '../core/errors.ts'
 export { createSecret } from '../platforms/secret.ts'
+export { createInvite } from '../platforms/invite.ts'
+export { inviteLink, readInvite } from '../store/invite/invite.ts'
+export { readNamedInvite } from '../store/invite/named-invite.ts'
+export type { Invite, InviteOptions, NamedInvite } from '../store/api/invite.ts'
 export {
   counter,
   flag,

@@ -5,8 +5,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { MemberInfo } from '../../src/store/api/members.ts'
+import { inviteLink } from '../../src/store/invite/invite.ts'
 import { errorWords } from '../../web/model/error-words.ts'
-import { differenceOf, inviteLink, parseInvite, parseServed } from '../../web/model/invitation.ts'
+import { differenceOf, parseInvite, parseServed } from '../../web/model/invitation.ts'
 import { memberLooks } from '../../web/model/member-looks.ts'
 import { commonLines, linesOf, unionOfLines } from '../../web/model/merge-lines.ts'
 import { cutText, hexPreview, textPieces } from '../../web/model/plain-text.ts'
@@ -21,7 +22,6 @@ describe('an invite link', () => {
     const link = inviteLink('http://localhost:8080/#old', {
       cluster: 'shop & co',
       join,
-      peers: [],
       secret: 'a&b'
     })
     expect(link.startsWith('http://localhost:8080/#cluster=')).toBe(true)
@@ -80,9 +80,7 @@ describe('an invite link', () => {
   })
 
   test('is refused wherever it was cut', () => {
-    const { hash } = new URL(
-      inviteLink('http://localhost/', { cluster: 'shop', join: [address], peers: [] })
-    )
+    const { hash } = new URL(inviteLink('http://localhost/', { cluster: 'shop', join: [address] }))
     for (let length = '#cluster='.length; length < hash.length; length++) {
       expect(() => parseInvite(hash.slice(0, length)), hash.slice(0, length)).toThrow(/invite/i)
     }

@@ -548,6 +548,22 @@ describe('an invite', () => {
     await device.close()
   })
 
+  test('with a known cluster and another secret does not open the database of that cluster', async () => {
+    const device = await browser.newContext()
+    const databasesAfter = async (secret: string): Promise<number> => {
+      const page = await device.newPage()
+      await page.goto(`${demo.url}#cluster=club&secret=${secret}&join=${join}`)
+      await page.getByRole('button', { name: 'Join this cluster' }).click()
+      await page.getByRole('button', { name: 'Copy invite link' }).waitFor()
+      const databases = await page.evaluate(() => indexedDB.databases())
+      await page.close()
+      return databases.filter(({ name }) => name?.includes('invited:')).length
+    }
+    expect(await databasesAfter('k7mqp-x2vr9-hd4tn-8wzbe-c5yfj')).toBe(0)
+    expect(await databasesAfter('c5yfj-8wzbe-hd4tn-x2vr9-k7mqp')).toBe(1)
+    await device.close()
+  })
+
   test('copied from the page brings another tab in without confirmation', long, async () => {
     const { page } = await openTab(context, demo.url)
     await page.evaluate(() =>

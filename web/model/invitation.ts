@@ -7,7 +7,7 @@
  * is shared. Anybody can send a link, so an invite that differs from the server's configuration
  * needs the user's consent. The tab then remembers it across reloads.
  */
-import { visibleText } from './plain-text.ts'
+import { inviteLink, readNamedInvite, type NamedInvite } from 'dynamesh'
 
 /** Why an invite was not followed, in words for the person who opened it. */
 export class InvitationError extends Error {
@@ -20,11 +20,7 @@ export interface NamedPeer {
 }
 
 /** What a tab needs to become a peer. */
-export interface Invitation {
-  readonly cluster: string
-  /** Lets this tab in; missing for a cluster that has none. */
-  readonly secret?: string
-  readonly join: readonly string[]
+export interface Invitation extends NamedInvite {
   /** Names of the servers, for people. */
   readonly peers: readonly NamedPeer[]
 }
@@ -34,63 +30,8 @@ const peersMax = 256
 
 /** Reads the invite of an address fragment; `undefined` if it has none. */
 export function parseInvite(fragment: string): Invitation | undefined {
-  const fields = inviteFields(fragment)
-  if (!fields.has('cluster') && !fields.has('join')) return undefined
-  const cluster = fields.get('cluster') ?? ''
-  const join = fields.getAll('join').slice(0, joinMax).map(withoutSentenceEnd)
-  if (cluster === '')
-    throw new InvitationError(
-      'This invite link is cut short: it names no cluster. Ask for the whole link.'
-    )
-  if (join.length === 0)
-    throw new InvitationError(
-      'This invite link is cut short: it has no address to join by. Ask for the whole link.'
-    )
-  for (const address of join) checkAddress(address)
-  // Links that this page makes end in an address. A cluster or a secret may really end in a dot, so
-  // there nothing is taken off.
-  const [, last] =
-    /[#&](cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
-  if (last !== undefined)
-    throw new InvitationError(
-      `This invite link ends in punctuation or a space, which may come from the sentence around it. Take that away, or add "&" after it if it is a part of the ${last}.`
-    )
-  return { cluster, join, peers: [], ...secretOf(fields.get('secret')) }
-}
-
-/**
- * Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows
- * a pasted line break as `%20`.
- */
-function inviteFields(fragment: string): URLSearchParams {
-  const fields = fragment
-    .replace(/^#|[\r\n]/g, '')
-    .split(/&(?:amp;)?/)
-    .map(field => {
-      const unwrapped = field.replace(/\s|%(?:20|0D|0A|09)/gi, '')
-      // An address has no spaces of its own; a cluster's name or a secret may.
-      return unwrapped.startsWith('join=') ? unwrapped : field
-    })
-  return new URLSearchParams(fields.join('&'))
-}
-
-/**
- * An address ends in a peer id, so punctuation after it belongs to the sentence that the link stood
- * in.
- */
-function withoutSentenceEnd(address: string): string {
-  return address.replace(/(?<=[a-z\d])[^a-z\d]+$/i, '')
-}
-
-/** The invite as a link to this page. */
-export function inviteLink(page: string, invitation: Invitation): string {
-  const fields = new URLSearchParams([
-    ['cluster', invitation.cluster],
-    // Before the addresses, so that a link which lost its end does not join without it.
-    ...(invitation.secret === undefined ? [] : [['secret', invitation.secret] as [string, string]]),
-    ...invitation.join.map(address => ['join', address] as [string, string])
-  ])
-  return `${page.split('#')[0] ?? page}#${fields.toString()}`
+  const invite = readNamedInvite(fragment)
+  return invite && { ...invite, peers: [] }
 }
 
 /** Reads `dynamesh.json`; a file of another shape gives `undefined`. */
@@ -191,25 +132,6 @@ async function fetchServed(): Promise<Invitation | undefined> {
   } catch {
     return undefined
   }
-}
-
-function checkAddress(address: string): void {
-  if (!address.startsWith('/'))
-    throw new InvitationError(
-      `This invite link is damaged: "${preview(address)}" is not an address that starts with "/".`
-    )
-  const peerId = address.split('/p2p/').at(-1) ?? ''
-  const isWhole =
-    address.includes('/p2p/') &&
-    /^(12D3KooW[1-9A-HJ-NP-Za-km-z]{44}|Qm[1-9A-HJ-NP-Za-km-z]{44}|[a-z0-9]{50,128})$/.test(peerId)
-  if (!isWhole)
-    throw new InvitationError(
-      `This invite link is cut short: the address "${preview(address)}" does not end in a whole peer id. Ask for the whole link.`
-    )
-}
-
-function preview(address: string): string {
-  return visibleText(address.length > 60 ? `${address.slice(0, 60)}…` : address)
 }
 
 function isNamedPeer(peer: unknown): peer is NamedPeer {

@@ -3,6 +3,7 @@ import type { Peer } from 'dynamesh'
 import { createPeer } from 'dynamesh'
 import type { Agrees, Invitation } from './invitation.ts'
 import { findInvitation, InvitationError } from './invitation.ts'
+import { storageName } from './storage-name.ts'
 
 export interface Started {
   readonly peer: Peer
@@ -22,7 +23,7 @@ export async function startPeer(inMemory: boolean, agrees: Agrees): Promise<Star
   checkContext()
   const invitation = await findInvitation(agrees)
   checkAddresses(invitation)
-  const storage = inMemory ? 'memory' : `page:${invitation.cluster}`
+  const storage = inMemory ? 'memory' : await storageName(invitation)
   const { cluster, join, secret } = invitation
   const peer = await createPeer({
     cluster,

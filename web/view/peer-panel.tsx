@@ -2,8 +2,8 @@
  * This tab's own peer: what it stores, the hints it keeps for others, an invite for other machines,
  * stopping and leaving.
  */
+import { inviteLink } from 'dynamesh'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { inviteLink } from '../model/invitation.ts'
 import { byteCount } from '../model/plain-text.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { MemberName } from './member-badge.tsx'

@@ -1,0 +1,16 @@
+/** The one call on invites that needs the system's randomness. */
+import type { Invite, InviteOptions } from '../store/api/invite.ts'
+import { inviteOf } from '../store/invite/invite.ts'
+import { createSecret } from './secret.ts'
+
+/**
+ * An invite to a new group, with a new secret. Spread it into the options of `createPeer`, and
+ * share it by `inviteLink`. The call contacts no relay.
+ *
+ * @example
+ * const invite = createInvite({ relays: 'https://relay.example' })
+ * const founder = await createPeer({ ...invite, storage: invite.cluster })
+ */
+export function createInvite(options: InviteOptions): Invite {
+  return inviteOf(createSecret(), options)
+}

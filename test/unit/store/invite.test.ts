@@ -1,0 +1,122 @@
+/** Invite links. Those that name their cluster are also tried in `e2e/page-words.test.ts`. */
+import { createHash } from 'node:crypto'
+import { inspect } from 'node:util'
+import { expect, test } from 'vitest'
+import { createInvite } from '../../../src/platforms/invite.ts'
+import type { InviteOptions } from '../../../src/store/api/invite.ts'
+import { inviteLink, inviteOf, readInvite } from '../../../src/store/invite/invite.ts'
+import { readNamedInvite } from '../../../src/store/invite/named-invite.ts'
+
+const secret = 'k7mqp-x2vr9-hd4tn-8wzbe-c5yfj'
+const relays = ['https://relay.example', 'https://other.example:8443/relay']
+const invite = inviteOf(secret, { relays })
+const page = 'https://list.example/app?lang=en'
+const link = inviteLink(`${page}#old`, invite)
+const { hash: fragment } = new URL(link)
+
+function expectRefused(text: string, read: (link: string) => unknown = readInvite): void {
+  let outcome: unknown
+  try {
+    outcome = read(text)
+  } catch (error) {
+    outcome = error
+  }
+  expect(outcome, text).toMatchObject({ code: 'ERR_INVITE' })
+  expect(inspect(outcome, { depth: 9 })).not.toMatch(new RegExp(secret.replaceAll('-', '|')))
+}
+
+/** A link whose checksum is right, whatever its fields are. */
+function forged(fields: Readonly<Record<'secret' | 'relay' | 'replicas', string>>): string {
+  const summed = ['dynamesh invite checksum', fields.secret, fields.replicas, fields.relay]
+  const check = createHash('sha256').update(JSON.stringify(summed)).digest('hex').slice(0, 8)
+  return `#${new URLSearchParams({ ...fields, check }).toString()}`
+}
+
+test('a link has the whole invite in its fragment', () => {
+  expect(link).toBe(page + fragment)
+  for (const given of [link, new URL(link), fragment, fragment.slice(1)])
+    expect(readInvite(given)).toEqual(invite)
+  expect(readInvite(inviteLink('', createInvite({ relays, replicas: 5 })))?.replicas).toBe(5)
+})
+
+test('a link that was sent once keeps its cluster, which names the storage', () => {
+  const sent = `#secret=${secret}&relay=https%3A%2F%2Frelay.example&replicas=all&check=be53f9bf`
+  expect(readInvite(sent)).toEqual({
+    cluster: 'group-8d8c9015df2a63521c2b5e2e616675e4',
+    secret,
+    relays: ['https://relay.example'],
+    replicas: 'all'
+  })
+})
+
+test('each new invite has a cluster of its own, and keeps it at another relay', () => {
+  expect(createInvite({ relays }).cluster).not.toBe(createInvite({ relays }).cluster)
+  const moved = { ...invite, relays: ['https://new.example'] }
+  expect(readInvite(inviteLink(page, moved))).toEqual(moved)
+})
+
+test.each(['', '#', '#top', '#/lists?check=1&relay=2', page, `${page}&secret=1`])(
+  '%j has no invite',
+  text => expect(readInvite(text)).toBeUndefined()
+)
+
+test('a link is the same after a sentence, a mail program or a messenger has changed it', () => {
+  const wrapped = ['\r\n', '\n  ', '%20'].flatMap(gap =>
+    Array.from(fragment, (_, at) => fragment.slice(0, at + 1) + gap + fragment.slice(at + 1))
+  )
+  const ended = ['.', ').', '%3E', '%E2%80%9D', '/', '&utm_source=mail'].map(end => link + end)
+  const others = [`<${link}>`, `"${link}"`, link.replaceAll('&', '&amp;'), decodeURIComponent(link)]
+  for (const text of [...wrapped, ...ended, ...others])
+    expect(readInvite(text), text).toEqual(invite)
+})
+
+test('a link is refused wherever it was cut, and whichever character is wrong or missing', () => {
+  for (let at = 1; at < fragment.length; at++) {
+    if (at >= '#secret'.length) expectRefused(fragment.slice(0, at))
+    for (const typo of ['', 'G'])
+      expectRefused(fragment.slice(0, at) + typo + fragment.slice(at + 1))
+  }
+})
+
+test('a link that is escaped, in capitals, huge or followed by another is refused', () => {
+  expectRefused(link.replace('#', '%23'))
+  expectRefused(link.replace('#', '?'))
+  expectRefused(`#${encodeURIComponent(fragment.slice(1))}`)
+  expectRefused(link.toUpperCase())
+  expectRefused(link + ' '.repeat(100_000))
+  expectRefused(`${link}\n${inviteLink(page, createInvite({ relays }))}`)
+})
+
+test("a link cannot name another group's storage, or a path", () => {
+  const other = createInvite({ relays })
+  for (const cluster of [invite.cluster, '../../home']) {
+    expectRefused(`${inviteLink(page, other)}&cluster=${cluster}`)
+    expect(() => inviteLink(page, { ...other, cluster })).toThrow('derived from its secret')
+  }
+})
+
+test('a right checksum does not excuse a wrong field', () => {
+  const fields = { secret, relay: 'https://relay.example', replicas: 'all' }
+  expect(readInvite(forged(fields))?.cluster).toBe(invite.cluster)
+  for (const wrong of [
+    { secret: '' },
+    { secret: 'password' },
+    { relay: `file:///${secret}` },
+    { replicas: '0' },
+    { replicas: secret }
+  ])
+    expectRefused(forged({ ...fields, ...wrong }))
+})
+
+test('the refusal of a named invite does not quote a secret that has slipped into an address', () => {
+  expectRefused(`#cluster=shop&join=/ip4/%26secret=${secret}`, readNamedInvite)
+})
+
+test.each([undefined, {}, { relays: [] }, { relays, replicas: 0 }, { relays, cluster: 'shop' }])(
+  'createInvite refuses %j',
+  options => {
+    expect(() => createInvite(options as InviteOptions)).toThrow(
+      expect.objectContaining({ code: 'ERR_OPTIONS' })
+    )
+  }
+)
