@@ -152,6 +152,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/device/backup-reader.ts',
     'store/input/secret.ts',
     'store/input/secret-warning.ts',
+    'store/invite/invite.ts',
     'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/filesystem-error.ts',
     'adapters/filesystem/make-folder.ts',

@@ -1,7 +1,7 @@
 /**
  * A peer that a command makes for itself: a member of weight 0 that stores nothing, listens
- * nowhere, and is gone when the command ends. Used with `--join`, when no peer runs on this
- * machine.
+ * nowhere, and is gone when the command ends. Used with `--join` or an invite, when no peer runs on
+ * this machine.
  */
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
@@ -13,7 +13,7 @@ import type { Access } from './access.ts'
 import { changesPages, rangePages } from '../../platforms/nodejs/control/list-pages.ts'
 import { getMany, putMany } from '../../platforms/nodejs/control/many-keys.ts'
 import { ringTools } from '../../platforms/nodejs/control/ring-tools.ts'
-import { entryOptions } from './secrets.ts'
+import type { ClusterOptions } from './cluster-options.ts'
 import { timerDelay } from './timer-delay.ts'
 import type { Invocation } from '../invocation/command.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -29,29 +29,26 @@ const leaveTimeoutMs = 2000
 export async function clientPeer(
   invocation: Invocation,
   terminal: Terminal,
-  cluster: string
+  cluster: ClusterOptions
 ): Promise<Access> {
   return peerAccess(
     await joinedPeer(invocation, terminal, cluster),
-    Math.min(2, invocation.number('replicas') ?? 2)
+    cluster.replicas === 'all' ? 1 : Math.min(2, cluster.replicas ?? 2)
   )
 }
 
 /**
- * Joins `cluster` by the addresses of --join. Rejects with `ERR_NETWORK` when nobody answers, with
- * the refusal when one refuses.
+ * Joins `cluster` by its relays and the addresses of --join. Rejects with `ERR_NETWORK` when nobody
+ * answers, with the refusal when one refuses.
  */
 export async function joinedPeer(
   invocation: Invocation,
   terminal: Terminal,
-  cluster: string
+  cluster: ClusterOptions
 ): Promise<Peer> {
-  const partitions = invocation.number('partitions')
-  const replicas = invocation.number('replicas')
   let hasJoined = false
   const peer = await createPeer({
-    cluster,
-    ...(await entryOptions(invocation, terminal)),
+    ...cluster,
     storage: 'memory',
     weight: 0,
     durable: false,
@@ -66,12 +63,15 @@ export async function joinedPeer(
         (code !== 'ERR_BOOTSTRAP_ADDR' || !hasJoined)
       )
         terminal.note(text)
-    }),
-    ...(partitions === undefined ? {} : { partitions }),
-    ...(replicas === undefined ? {} : { replicas })
+    })
   })
   try {
-    await joined(peer, invocation.list('join'), terminal, timeoutOf(invocation))
+    await joined(
+      peer,
+      { join: invocation.list('join'), relays: cluster.relays },
+      terminal,
+      timeoutOf(invocation)
+    )
     hasJoined = true
   } catch (error) {
     await peer.stop()
@@ -171,13 +171,16 @@ export async function leave(peer: Peer): Promise<void> {
  */
 async function joined(
   peer: Peer,
-  join: readonly string[],
+  { join, relays }: Readonly<Record<'join' | 'relays', readonly string[]>>,
   terminal: Terminal,
   timeoutMs: number
 ): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
-  const timer = setTimeout(() => over.abort(nobody(join, timeoutMs)), timerDelay(timeoutMs))
+  const timer = setTimeout(
+    () => over.abort(nobody([...join, ...relays], timeoutMs)),
+    timerDelay(timeoutMs)
+  )
   const refuse = (): void =>
     over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
   if (terminal.interrupted.aborted) refuse()
@@ -210,7 +213,7 @@ async function joined(
       })
       if (over.signal.aborted) reject(over.signal.reason as Error)
       // Join only after the listeners are attached, so that no refusal is missed.
-      else peer.join(join)
+      else if (join.length > 0) peer.join(join)
     })
   } finally {
     clearTimeout(timer)

@@ -5,6 +5,7 @@
 import type { Access, LocalAccess } from './access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
+import { clusterOptions, isOverNetwork, networkFlag } from './cluster-options.ts'
 import { controlClient } from './control/client.ts'
 import { dataFolderDefault } from '../invocation/shared-flags.ts'
 import { namedPath } from '../terminal/named-file.ts'
@@ -34,7 +35,7 @@ export function dataFolder(invocation: Invocation, terminal: Terminal): string {
 }
 
 async function openAccess(invocation: Invocation, terminal: Terminal): Promise<Access> {
-  if (!invocation.has('join')) {
+  if (!isOverNetwork(invocation, terminal)) {
     const stray = ['cluster', 'partitions', 'replicas', 'secret-file', 'key-file', 'open'].find(
       name => invocation.has(name)
     )
@@ -44,13 +45,14 @@ async function openAccess(invocation: Invocation, terminal: Terminal): Promise<A
       )
     return localAccess(invocation, terminal)
   }
-  const cluster = invocation.text('cluster')
+  const flag = networkFlag(invocation)
   if (invocation.has('data'))
     throw usageError(
-      '--data asks a peer on this machine and --join asks one over the network; give one of them.'
+      `--data asks a peer on this machine and --${flag} asks one over the network; give one of them.`
     )
+  const cluster = await clusterOptions(invocation, terminal)
   if (cluster === undefined)
-    throw usageError('--join needs --cluster NAME, the name of the cluster to join.')
+    throw usageError(`--${flag} needs --cluster NAME, the name of the cluster to join.`)
   const { clientPeer } = await import('./client-peer.ts')
   return clientPeer(invocation, terminal, cluster)
 }

@@ -135,13 +135,13 @@ function namedAuthorities(invocation: Invocation): readonly string[] {
 export async function readPrivateFile(
   terminal: Terminal,
   file: string,
-  what: 'secret' | 'key' | 'ticket' | 'http-token'
+  what: 'secret' | 'key' | 'ticket' | 'http-token' | 'invite'
 ): Promise<string> {
   const { text, isGuessed } = await readTextFile(
     terminal,
     file,
     fileBytesMax,
-    'ERR_SECRET_WEAK'
+    what === 'invite' ? 'ERR_INVITE' : 'ERR_SECRET_WEAK'
   ).catch((error: unknown) => {
     throw isStoreError(error) && error.code === 'ERR_IO' ? unread(terminal, error, what) : error
   })

@@ -2,6 +2,7 @@
 import { StoreError } from '../../core/errors.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { joinedPeer, leave } from '../access/client-peer.ts'
+import { clusterOptions, hasInvite } from '../access/cluster-options.ts'
 import { withAccess } from '../access/open-access.ts'
 import { clusterKey, entryOptions } from '../access/secrets.ts'
 import { consoleAnswer, type Change } from '../console/routes.ts'
@@ -55,6 +56,7 @@ export const browseCommand: Command = {
   run: async (invocation, terminal) => {
     const isPeer =
       invocation.has('join') &&
+      !hasInvite(invocation, terminal) &&
       !['model', 'data'].some(flag => invocation.has(flag)) &&
       !['edit', 'console'].some(flag => invocation.switch(flag))
     await (isPeer ? servePeerPage : serveConsole)(invocation, terminal)
@@ -82,10 +84,13 @@ async function serveConsole(invocation: Invocation, terminal: Terminal): Promise
 }
 
 async function servePeerPage(invocation: Invocation, terminal: Terminal): Promise<void> {
-  const cluster = invocation.text('cluster')
+  const cluster = await clusterOptions(invocation, terminal)
   if (cluster === undefined)
     throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
-  const [folder, entry] = [await builtPage(), await pageEntry(invocation, terminal, cluster)]
+  const [folder, entry] = [
+    await builtPage(),
+    await pageEntry(invocation, terminal, cluster.cluster)
+  ]
   const peer = await joinedPeer(invocation, terminal, cluster)
   try {
     const browsed = { peer, join: invocation.list('join'), ...entry }

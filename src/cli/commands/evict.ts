@@ -1,6 +1,7 @@
 /** `dynamesh evict`: declares a durable peer gone for good. */
 import { isGone } from '../../core/members/member-status.ts'
 import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
+import { isOverNetwork } from '../access/cluster-options.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
 import { printableJson } from '../../support/escape.ts'
@@ -92,7 +93,7 @@ async function evict(
 
 /** The command for watching the moves. A network client has none to watch. */
 function watchWords(invocation: Invocation): string | undefined {
-  if (invocation.has('join')) return undefined
+  if (isOverNetwork(invocation, terminal)) return undefined
   const data = invocation.text('data')
   return data === undefined
     ? 'dynamesh status --watch'

@@ -7,7 +7,7 @@ import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
 import { exactMark } from '../../core/text/pasted-text.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import { entryOptions } from '../access/secrets.ts'
+import { clusterOptions, isJoining } from '../access/cluster-options.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Flags, Invocation } from '../invocation/command.ts'
 import { readConfigFile } from '../start/config-file.ts'
@@ -57,7 +57,7 @@ const configFlags: Flags = {
   backup: {
     kind: 'text',
     value: 'PLACE',
-    help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join restores itself from it. Default: DYNAMESH_BACKUP.'
+    help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join, --relay or an invite restores itself from it. Default: DYNAMESH_BACKUP.'
   },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
   'ws-port': {
@@ -172,6 +172,7 @@ export const startCommand: Command = {
       'dynamesh start --cluster shop --http-port 4304 --http-token-file http.token',
       'one that curl and Python can use'
     ],
+    ['dynamesh start --invite-file friends.link', 'an always-on copy for a group of browsers'],
     [
       'dynamesh start --config /etc/dynamesh.json',
       'with a file like {"cluster": "shop", "join": ["…"], "wsPort": 443}'
@@ -193,7 +194,7 @@ export const startCommand: Command = {
       file === undefined
         ? undefined
         : await (await import('../start/model.ts')).enforcing(terminal, file)
-    if (invocation.list('join').length > 0 && tellsNews(invocation)) terminal.note('joining…')
+    if (isJoining(invocation, terminal) && tellsNews(invocation)) terminal.note('joining…')
     // The data folder holds the peer's private key: nobody else may read what is made in it.
     if (process.platform !== 'win32') process.umask(0o077)
     // Imported late: reading the flags and printing help need not wait for libp2p.
@@ -295,7 +296,7 @@ async function serve(
   try {
     openHttp = await http?.open(peer)
     await reportReady(peer, data, terminal, isJson)
-    if (invocation.list('join').length > 0 && tellsNews(invocation))
+    if (isJoining(invocation, terminal) && tellsNews(invocation))
       reportJoined(peer, terminal, over.signal)
     await Promise.race([untilInterrupted(terminal), left, untilBroken(peer)])
   } finally {
@@ -330,20 +331,21 @@ async function peerOptions(
   terminal: Terminal,
   data: string
 ): Promise<PeerOptions> {
-  const cluster = invocation.text('cluster')
+  const cluster = await clusterOptions(invocation, terminal)
   const zone = invocation.text('zone')
   if (cluster === undefined)
-    throw usageError('start needs --cluster NAME: peers of the same name find each other.')
+    throw usageError(
+      'start needs --cluster NAME: peers of the same name find each other. To join by a link, give --invite-file FILE.'
+    )
   return {
-    cluster,
-    ...(await entryOptions(invocation, terminal)),
+    ...cluster,
     storage: data,
     listen: await listen(invocation),
     join: invocation.list('join'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
-    ...numbers(invocation, ['partitions', 'replicas', 'r', 'w', 'weight']),
+    ...numbers(invocation, ['r', 'w', 'weight']),
     // The flag has been checked for stray characters already.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
@@ -360,7 +362,7 @@ async function listen(invocation: Invocation): Promise<readonly string[]> {
   return listenAddresses(host, port, webSocketPort)
 }
 
-function numbers<Name extends 'partitions' | 'replicas' | 'r' | 'w' | 'weight'>(
+function numbers<Name extends 'r' | 'w' | 'weight'>(
   invocation: Invocation,
   names: readonly Name[]
 ): Partial<Record<Name, number>> {

@@ -6,6 +6,7 @@ import { readLabel } from '../../platforms/nodejs/app/layout.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
 import { setTimeout as pause } from 'node:timers/promises'
+import { isOverNetwork } from '../access/cluster-options.ts'
 import type { Access, ServerStatus } from '../access/access.ts'
 import { bytesText } from '../report/bytes-text.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
@@ -63,7 +64,7 @@ export const statusCommand: Command = {
 
 /** A label that cannot be read must not keep an operator from seeing the status. */
 async function isApp(invocation: Invocation, terminal: Terminal): Promise<boolean> {
-  if (invocation.has('join')) return false
+  if (isOverNetwork(invocation, terminal)) return false
   return (await readLabel(dataFolder(invocation, terminal)).catch(() => undefined)) !== undefined
 }
 
@@ -105,7 +106,7 @@ function withWarnings(status: ServerStatus, members: readonly MemberInfo[]): Ser
 /** The state stays "up" on a full disk, since reads and deletes go on. */
 async function withDisk(status: ServerStatus, invocation: Invocation): Promise<ServerStatus> {
   const { persistent, location } = status.storage
-  if (!persistent || invocation.has('join')) return status
+  if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
   if (freeBytes >= diskReserveBytesDefault) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`

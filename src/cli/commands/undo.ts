@@ -7,6 +7,7 @@ import { StoreError } from '../../core/errors.ts'
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { appNames, readLabel } from '../../platforms/nodejs/app/layout.ts'
 import { keyText, printableJson } from '../../support/escape.ts'
+import { isOverNetwork } from '../access/cluster-options.ts'
 import { dataFolder, withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../entries/current-items.ts'
 import { ErasedUsers } from '../entries/erased-users.ts'
@@ -193,7 +194,7 @@ function folderOf(invocation: Invocation, terminal: Terminal, flag: string): str
 }
 
 async function uploadsOf(invocation: Invocation, terminal: Terminal): Promise<string | undefined> {
-  if (invocation.has('join')) return undefined
+  if (isOverNetwork(invocation, terminal)) return undefined
   const folder = dataFolder(invocation, terminal)
   return (await readLabel(folder)) && join(folder, appNames.uploads)
 }

@@ -54,6 +54,7 @@ export function parseInvocation(command: Command, words: readonly string[]): Inv
  * The value of a flag from its text; `where` is how the flag was written, for the error message.
  */
 export function parseFlagText(flag: Flag, where: string, text: string): FlagValue {
+  if (flag.takesAll === true && text === 'all') return text
   if (flag.kind === 'integer') return parseInteger(flag, where, text)
   if (flag.kind === 'duration') return parseDuration(flag, where, text)
   return flag.isName === true ? parseName(where, text) : text
@@ -129,7 +130,10 @@ function parseInteger(flag: Flag, where: string, text: string): number {
   const { min = 0, max = Number.MAX_SAFE_INTEGER } = flag
   const value = /^-?\d{1,16}$/.test(text) ? Number(text) : Number.NaN
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value
-  throw usageError(`${where} takes a whole number from ${min} to ${max}, and '${text}' is not one.`)
+  const all = flag.takesAll === true ? "'all' or " : ''
+  throw usageError(
+    `${where} takes ${all}a whole number from ${min} to ${max}, and '${text}' is not one.`
+  )
 }
 
 function parseDuration({ max = Infinity }: Flag, where: string, text: string): number {
@@ -151,6 +155,7 @@ function parseDuration({ max = Infinity }: Flag, where: string, text: string): n
  * a service's output is logged.
  */
 function shown(word: string): string {
+  if (word.includes('secret=')) return 'an invite link, which belongs in the file of --invite-file'
   if (word.length >= 16 && !/[/.:]/.test(word)) return `a word of ${word.length} characters`
   return word.startsWith('-') ? word : `'${word}'`
 }

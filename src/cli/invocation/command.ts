@@ -14,6 +14,8 @@ export interface Flag {
   /** Range of an integer; the longest duration in milliseconds. */
   readonly min?: number
   readonly max?: number
+  /** True for an integer that may also be the word `all`. */
+  readonly takesAll?: boolean
   /**
    * True for the name of a cluster or a zone, which is refused if it seems to have picked up quotes
    * or spaces.
@@ -100,6 +102,11 @@ export class Invocation {
   number(name: string): number | undefined {
     const value = this.#value(name, 'integer', 'duration')
     return typeof value === 'number' ? value : undefined
+  }
+
+  /** The value of an `integer` with {@link Flag.takesAll}. */
+  numberOrAll(name: string): number | 'all' | undefined {
+    return this.#value(name, 'integer') === 'all' ? 'all' : this.number(name)
   }
 
   switch(name: string): boolean {

@@ -25,6 +25,16 @@ export const clusterFlags: Flags = {
     value: 'ADDR',
     help: 'Address or URL of a peer to join by; may be repeated.'
   },
+  relay: {
+    kind: 'list',
+    value: 'URL',
+    help: 'URL of a `dynamesh relay` at which the peers meet; may be repeated. It replaces the relays of an invite.'
+  },
+  'invite-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'File with an invite link, which gives the cluster, its secret, relays and replicas. Default: the variable DYNAMESH_INVITE.'
+  },
   'secret-file': {
     kind: 'text',
     value: 'FILE',
@@ -49,7 +59,8 @@ export const clusterFlags: Flags = {
     value: 'N',
     min: 1,
     max: replicasMax,
-    help: 'Owners of each partition; the same on all peers. Default: 3.'
+    takesAll: true,
+    help: 'Owners of each partition, or `all` for full replication; the same on all peers. Default: 3.'
   }
 }
 
@@ -70,6 +81,11 @@ export const accessFlags: Flags = {
     kind: 'list',
     value: 'ADDR',
     help: 'Ask this peer over the network instead, as a client that stores nothing; may be repeated. Needs --cluster.'
+  },
+  'invite-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'Ask the group of the invite link in this file, as a client that stores nothing. Default without --data: the variable DYNAMESH_INVITE.'
   }
 }
 

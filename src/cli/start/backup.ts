@@ -5,22 +5,26 @@ import { startBackup, type ServerBackup } from '../../platforms/nodejs/stream/se
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { endEarlierTickets } from '../../store/operations/earlier-tickets.ts'
+import { isJoining } from '../access/cluster-options.ts'
 import type { Invocation } from '../invocation/command.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 /** Checks the settings before the peer starts. The result stops the peer if it throws. */
 export function backingUp(
   invocation: Invocation,
-  { environment: variables }: Terminal,
+  terminal: Terminal,
   data: string,
   { logger }: PeerOptions
 ): (peer: Peer) => Promise<ServerBackup | undefined> {
-  const backup = backupSettingsOf(invocation.text('backup'), { variables, data })
+  const backup = backupSettingsOf(invocation.text('backup'), {
+    variables: terminal.environment,
+    data
+  })
   return async peer => {
     if (backup === undefined) return undefined
     const start = { backup, waitMs: 0, warn: (message: string) => logger?.warn(message) }
     try {
-      if (invocation.list('join').length === 0) await restoreServer(start, peer)
+      if (!isJoining(invocation, terminal)) await restoreServer(start, peer)
       // Devices learn of a restore from this, also after a later start.
       endEarlierTickets(peer).catch(() => undefined)
       return await startBackup(peer, start)

@@ -67,6 +67,7 @@ function fieldValue(field: string, offset: number, node: Node, flags: Flags): Fl
   if (flag.kind === 'list') return listValue(field, node)
   if (flag.kind === 'switch')
     return node.type === 'boolean' ? node.value === true : wrongType(field, node, 'true or false')
+  if (flag.takesAll === true && node.value === 'all') return 'all'
   if (flag.kind === 'integer')
     return node.type === 'number' ? parsed(field, node, flag) : wrongType(field, node, 'a number')
   return node.type === 'string' ? parsed(field, node, flag) : wrongType(field, node, 'a text')

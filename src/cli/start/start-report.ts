@@ -46,7 +46,7 @@ export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal
   if (over.signal.aborted) return
   terminal.note(
     isAlone
-      ? 'no peer of --join answered yet; this one serves already, and keeps trying'
+      ? 'no other peer has answered yet; this one serves already, and keeps trying'
       : 'serves already, and counts towards quorums once it has received its partitions'
   )
 }

@@ -3,6 +3,7 @@ import { backupSettingsOf } from '../../bindings/backup/options.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { findMoment, type Found } from '../../platforms/nodejs/stream/restoring.ts'
 import type { BackupAccess } from '../../platforms/nodejs/stream/server-backup.ts'
+import { isOverNetwork } from '../access/cluster-options.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Invocation } from '../invocation/command.ts'
@@ -23,7 +24,7 @@ export async function runningBackup(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<BackupAccess | undefined> {
-  if (invocation.has('join')) return undefined
+  if (isOverNetwork(invocation, terminal)) return undefined
   try {
     return await (await localAccess(invocation, terminal)).backup()
   } catch (error) {
