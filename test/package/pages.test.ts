@@ -81,6 +81,9 @@ describe('links', () => {
     ]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)
+    // The site copies the sources that the README links to, and npm's page leads to the repository.
+    const sources = sourceFiles('src')
+    published.push(...targetsOf('README.md').filter(to => sources.includes(to)))
     expect(
       links.filter(
         ({ to, anchor }) =>
@@ -108,7 +111,7 @@ describe('links', () => {
   )
 
   test('README.md leaves most pages to those indexes', () => {
-    expect(new Set(targetsOf('README.md')).size).toBeLessThanOrEqual(20)
+    expect(new Set(targetsOf('README.md').filter(to => !to.endsWith('.ts'))).size).toBeLessThanOrEqual(20)
   })
 
   test('the manual links to every page beside the code', () => {

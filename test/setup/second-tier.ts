@@ -16,7 +16,6 @@ export const secondTier: readonly string[] = [
   'test/e2e/day.test.ts',
   'test/e2e/page-words.test.ts',
   'test/e2e/page.test.ts',
-  'test/e2e/readme-app.test.ts',
   'test/e2e/real-input.test.ts',
   'test/e2e/rendered.test.ts',
   'test/e2e/site.test.ts',
@@ -24,6 +23,7 @@ export const secondTier: readonly string[] = [
   'test/e2e/team-board-large.test.ts',
   'test/e2e/team-board-start.test.ts',
   'test/e2e/team-board.test.ts',
+  'test/e2e/three-files.test.ts',
   'test/e2e/tutorial.test.ts',
   'test/e2e/typing.test.ts',
   // Better Auth's own suites for adapters.

@@ -9,7 +9,7 @@ export function llmsIndex(folder: string, read: (path: string) => string): strin
   const parts = [
     '# dynamesh',
     `> ${openingOf(read('README.md'))}`,
-    `The [README](${relative(folder, 'README.md')}) shows a whole app. Most apps need only the first two sections below.`,
+    `The [README](${relative(folder, 'README.md')}) shows the store, and three ways to use it. An app behind a login needs only the first two sections below.`,
     ...floors.map(floor => `## ${floor.title}\n\n${pagesOf(floor).map(line).join('\n')}`)
   ]
   return `${parts.join('\n\n')}\n`

@@ -12,10 +12,11 @@ import { floors, pagesOf } from '../sidebar.ts'
 const root = join(import.meta.dirname, '../../..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 const linkTo = (path: string): string => `/${path}`
+const linkedSources = /(?<=\]\()src\/[^)]+\.ts(?=\))/g
 
 export default defineConfig({
   title: 'dynamesh',
-  description: 'A database for web apps that work offline',
+  description: 'A peer-to-peer store for browsers and edge servers',
   srcDir: root,
   srcExclude: ['!(docs|src)/**/*.md'],
   outDir: join(root, '.cache/site'),
@@ -63,7 +64,8 @@ export default defineConfig({
     const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/README.md']
     for (const path of globSync(sources, { cwd: root }))
       cpSync(join(root, path), join(outDir, path))
-    for (const path of globSync('src/cli/deploy/**/{*.*,*file}', { cwd: root }))
+    const linked = read('README.md').match(linkedSources) ?? []
+    for (const path of globSync(['src/cli/deploy/**/{*.*,*file}', ...linked], { cwd: root }))
       cpSync(join(root, path), join(outDir, `${path}.txt`))
     writeFileSync(join(outDir, 'llms.txt'), llmsIndex('.', read))
   }
@@ -81,14 +83,15 @@ function adaptToRepository(markdown: MarkdownRenderer): void {
   const { rules } = markdown.renderer
   const { escapeHtml } = markdown.utils
 
-  // The front page is `README.md` in the repository, and `index.md` here. The files to deploy get
-  // a name under which a browser shows them.
+  // The front page is `README.md` in the repository, and `index.md` here. The files to deploy and
+  // the linked sources get a name under which a browser shows them.
   markdown.core.ruler.before('normalize', 'front-page', state => {
     const { relativePath = '' } = state.env as { readonly relativePath?: string }
     const up = '../'.repeat(relativePath.split('/').length - 1)
     state.src = state.src
       .replaceAll(`](${up}README.md`, `](${up}index.md`)
       .replace(/\]\([./]*src\/cli\/deploy\/[^)]+/g, '$&.txt')
+      .replace(linkedSources, '$&.txt')
   })
 
   // On a phone the cells of a row stand below each other, so each needs the name of its column.

@@ -1,4 +1,4 @@
-/** The three files of the README, run by the commands of the page on installing, in Chromium. */
+/** The three files of the page on installing, run by its commands, in Chromium. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,17 +9,16 @@ import { startBrowser } from '../setup/launch.ts'
 import { linkPackages } from '../setup/linked-app.ts'
 import { poll } from '../setup/scrape.ts'
 
-test("the README's app shares a list between two browsers, and takes edits without its server", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-readme-'))
+test("the app in three files shares a list between two browsers, and takes edits without its server", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-three-files-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const [port] = await freePorts('127.0.0.1', 1)
   const url = `http://localhost:${port}`
   linkPackages(folder)
-  for (const { file, text } of stepsOf('README.md'))
+  const steps = stepsOf('docs/guides/installing.md').filter(({ heading }) => heading === 'An app in three files')
+  for (const { file, text } of steps)
     if (file !== '') writeFileSync(join(folder, file), text.replace('3000', String(port)))
-  const commands = stepsOf('docs/guides/installing.md').find(({ heading }) =>
-    heading.includes('README')
-  )
+  const commands = steps.find(({ language }) => language === 'sh')
   const server = new Shell(folder, commands?.text ?? 'false')
   onTestFinished(() => server.stop('SIGKILL'))
   await Promise.race([
