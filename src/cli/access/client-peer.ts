@@ -192,7 +192,8 @@ async function joined(
   )
   try {
     await new Promise<void>((resolve, reject) => {
-      let knowsMembers = false
+      // A relay may have introduced the members while the peer was starting.
+      let knowsMembers = peer.members().some(member => !member.self)
       const check = (): void => {
         if (knowsMembers && peer.members().some(isUsable)) resolve()
       }
@@ -214,6 +215,7 @@ async function joined(
       if (over.signal.aborted) reject(over.signal.reason as Error)
       // Join only after the listeners are attached, so that no refusal is missed.
       else if (join.length > 0) peer.join(join)
+      check()
     })
   } finally {
     clearTimeout(timer)

@@ -4,6 +4,7 @@ import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import { isOverNetwork } from '../access/cluster-options.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../invocation/command.ts'
+import type { Terminal } from '../terminal/terminal.ts'
 import { printableJson } from '../../support/escape.ts'
 import { exitCode } from '../outcome/exit-code.ts'
 import { shellQuoted } from '../invocation/invocation-text.ts'
@@ -58,7 +59,7 @@ export const evictCommand: Command = {
     await terminal.print(
       invocation.switch('json')
         ? evictionJson(result, plan)
-        : evictionText(result, plan, watchWords(invocation))
+        : evictionText(result, plan, watchWords(invocation, terminal))
     )
     return exitCode.ok
   }
@@ -92,7 +93,7 @@ async function evict(
 }
 
 /** The command for watching the moves. A network client has none to watch. */
-function watchWords(invocation: Invocation): string | undefined {
+function watchWords(invocation: Invocation, terminal: Terminal): string | undefined {
   if (isOverNetwork(invocation, terminal)) return undefined
   const data = invocation.text('data')
   return data === undefined

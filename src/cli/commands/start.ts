@@ -7,7 +7,7 @@ import { StoreError } from '../../core/errors.ts'
 import { replicasMax, weightMax } from '../../core/limits.ts'
 import { exactMark } from '../../core/text/pasted-text.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import { clusterOptions, isJoining } from '../access/cluster-options.ts'
+import { clusterOptions, hasInvite, isJoining } from '../access/cluster-options.ts'
 import { usageError } from '../invocation/arguments.ts'
 import type { Command, Flags, Invocation } from '../invocation/command.ts'
 import { readConfigFile } from '../start/config-file.ts'
@@ -141,7 +141,8 @@ export const startCommand: Command = {
   summary: 'Run a peer on this machine.',
   description: [
     'Runs until Ctrl-C or SIGTERM, then stops cleanly with exit code 0; the data and the place in the ring stay. It starts also when no address of --join answers, and keeps trying.',
-    'Without a secret the cluster stays on this machine: it listens on 127.0.0.1. With --secret-file, --host 0.0.0.0 lets other machines in that know the secret.'
+    'Without a secret the cluster stays on this machine: it listens on 127.0.0.1. With --secret-file, --host 0.0.0.0 lets other machines in that know the secret.',
+    'With an invite link it is an always-on copy for that group. It is reached through the relays, and listens only if --host, --port, --ws-port or --announce is given.'
   ],
   arguments: [],
   flags: {
@@ -340,7 +341,7 @@ async function peerOptions(
   return {
     ...cluster,
     storage: data,
-    listen: await listen(invocation),
+    listen: await listen(invocation, terminal),
     join: invocation.list('join'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),
@@ -351,7 +352,10 @@ async function peerOptions(
   }
 }
 
-async function listen(invocation: Invocation): Promise<readonly string[]> {
+async function listen(invocation: Invocation, terminal: Terminal): Promise<readonly string[]> {
+  // A group reaches this peer through its relays, so the copies of two groups compete for no port.
+  const wantsPort = ['host', 'port', 'ws-port', 'announce'].some(flag => invocation.has(flag))
+  if (hasInvite(invocation, terminal) && !wantsPort) return []
   const host = hostAddress(invocation.text('host') ?? '127.0.0.1')
   const port = invocation.number('port') ?? defaultPorts.tcp
   const webSocketPort = invocation.number('ws-port') ?? defaultPorts.webSocket

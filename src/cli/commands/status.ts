@@ -51,7 +51,11 @@ export const statusCommand: Command = {
     await withAccess(invocation, terminal, async access => {
       if (invocation.switch('watch')) return watch(access, isJson, terminal)
       const members = await access.members()
-      const status = await withDisk(withWarnings(await access.status(), members), invocation)
+      const status = await withDisk(
+        withWarnings(await access.status(), members),
+        invocation,
+        terminal
+      )
       if (isJson) return terminal.print(printableJson(status, 2))
       const isAlone = members.every(({ self, partitionsOwned: owned }) =>
         self ? owned > 0 : owned === 0
@@ -104,7 +108,11 @@ function withWarnings(status: ServerStatus, members: readonly MemberInfo[]): Ser
 }
 
 /** The state stays "up" on a full disk, since reads and deletes go on. */
-async function withDisk(status: ServerStatus, invocation: Invocation): Promise<ServerStatus> {
+async function withDisk(
+  status: ServerStatus,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<ServerStatus> {
   const { persistent, location } = status.storage
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))

@@ -79,7 +79,7 @@ export function readInvite(link: string | URL): Invite | undefined {
 export function inviteLink(page: string | URL, invite: Invite | NamedInvite): string {
   if (typeof invite !== 'object' || invite === null)
     throw new StoreError('ERR_OPTIONS', `inviteLink takes an invite, got ${kindOf(invite)}.`)
-  if ('join' in invite && !('relays' in invite)) return linkWith(page, namedFields(invite))
+  if (isNamed(invite)) return linkWith(page, namedFields(invite))
   const { cluster, secret, relays, replicas } = inviteOf(invite.secret, {
     relays: invite.relays,
     replicas: invite.replicas
@@ -95,6 +95,10 @@ export function inviteLink(page: string | URL, invite: Invite | NamedInvite): st
     ['replicas', String(replicas)],
     ['check', checksumOf(secret, relays, String(replicas))]
   ])
+}
+
+function isNamed(invite: Invite | NamedInvite): invite is NamedInvite {
+  return 'join' in invite && !('relays' in invite)
 }
 
 function checksumOf(secret: string, relays: readonly string[], replicas: string): string {
