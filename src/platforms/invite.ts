@@ -7,9 +7,7 @@ import { createSecret } from './secret.ts'
  * An invite to a new group, with a new secret. Spread it into the options of `createPeer`, and
  * share it by `inviteLink`. The call contacts no relay.
  *
- * @example
- * const invite = createInvite({ relays: 'https://relay.example' })
- * const founder = await createPeer({ ...invite, storage: invite.cluster })
+ * @example const invite = createInvite({ relays: 'https://relay.example' })
  */
 export function createInvite(options: InviteOptions): Invite {
   return inviteOf(createSecret(), options)

@@ -9,13 +9,15 @@ import { startBrowser } from '../setup/launch.ts'
 import { linkPackages } from '../setup/linked-app.ts'
 import { poll } from '../setup/scrape.ts'
 
-test("the app in three files shares a list between two browsers, and takes edits without its server", async () => {
+test('the app in three files shares a list between two browsers, and takes edits without its server', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-three-files-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const [port] = await freePorts('127.0.0.1', 1)
   const url = `http://localhost:${port}`
   linkPackages(folder)
-  const steps = stepsOf('docs/guides/installing.md').filter(({ heading }) => heading === 'An app in three files')
+  const steps = stepsOf('docs/guides/installing.md').filter(
+    ({ heading }) => heading === 'An app in three files'
+  )
   for (const { file, text } of steps)
     if (file !== '') writeFileSync(join(folder, file), text.replace('3000', String(port)))
   const commands = steps.find(({ language }) => language === 'sh')

@@ -99,6 +99,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'networks/run.ts',
     shows: 'peers meet through NAT and firewalls; needs root'
   },
+  homes: {
+    script: 'networks/homes-run.ts',
+    shows: 'browsers behind NATs keep a list with only a relay; needs root',
+    needsBuild: true
+  },
   proxies: {
     script: 'proxies/run.ts',
     shows: 'pages use three edge peers through one address of nginx and of Caddy',

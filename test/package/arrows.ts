@@ -71,6 +71,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'runtime',
     'api',
     'input',
+    'invite',
     'disk',
     'access',
     'engine',

@@ -111,7 +111,9 @@ describe('links', () => {
   )
 
   test('README.md leaves most pages to those indexes', () => {
-    expect(new Set(targetsOf('README.md').filter(to => !to.endsWith('.ts'))).size).toBeLessThanOrEqual(20)
+    expect(
+      new Set(targetsOf('README.md').filter(to => !to.endsWith('.ts'))).size
+    ).toBeLessThanOrEqual(20)
   })
 
   test('the manual links to every page beside the code', () => {

@@ -9,7 +9,7 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { request } from 'node:https'
 import type { Duplex } from 'node:stream'
-import { chromium, type Browser } from 'playwright'
+import { chromium, type Browser, type LaunchOptions } from 'playwright'
 import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
 
 export const serverIp = '203.0.113.1'
@@ -69,6 +69,11 @@ export function startServers(pagePort: string): void {
   )
   shell(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example -keyout /run/site.pem.key -out /run/site.pem
     haproxy -D -f /run/haproxy.cfg`)
+  startCoturn()
+}
+
+/** The server for STUN and TURN. */
+export function startCoturn(): void {
   const account = `--lt-cred-mech --realm example --user ${turnUser.username}:${turnUser.credential} --db /run/turn.db`
   spawn(
     'turnserver',
@@ -93,6 +98,11 @@ export async function silentTunnelCut(): Promise<void> {
 
 /** Builds home number `n`, and starts a browser in it. */
 export function openHome(n: number): Promise<Browser> {
+  return chromium.launch(buildHome(n))
+}
+
+/** Builds home number `n`, and returns the options that start a browser in it. */
+export function buildHome(n: number): LaunchOptions {
   shell(`ip netns add router${n}
     ip netns add home${n}
     ip link add line${n} type veth peer name wan netns router${n}
@@ -120,7 +130,7 @@ export function openHome(n: number): Promise<Browser> {
     '--ignore-certificate-errors',
     `--host-resolver-rules=MAP *.example ${serverIp}`
   ]
-  return chromium.launch({ executablePath, args })
+  return { executablePath, args }
 }
 
 /**

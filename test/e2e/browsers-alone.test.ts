@@ -1,0 +1,93 @@
+/** Rings of Chromiums that meet at a real relay. `npm run long -- homes` puts them behind NATs. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Page } from 'playwright'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { createInvite, inviteLink } from '../../src/entry/nodejs.ts'
+import { startRelay } from '../../src/entry/relay.ts'
+import { serveFriendsPage, Visit } from '../setup/friends-page.ts'
+import { openProfile, startBrowser } from '../setup/launch.ts'
+import { serveTabPage } from '../setup/tab-page.ts'
+import { eventually } from '../setup/until.ts'
+
+const relay = await startRelay({ port: 0, host: '127.0.0.1' })
+afterAll(() => relay.stop())
+
+test("the guide's list outlives its founder, and moves to a link that a friend lacks", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-friends-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  const site = await serveFriendsPage(join(folder, 'site'), relay.url)
+  onTestFinished(() => site.close())
+  const visit = async (name: string, address: string): Promise<Visit> => {
+    const profile = await openProfile(join(folder, name))
+    onTestFinished(() => profile.close())
+    return Visit.open(profile, address)
+  }
+
+  const ada = await visit('ada', site.url)
+  await ada.add('tea')
+  await ada.add('milk')
+  await ada.says('Others online: 0. Some edits are only on this device.')
+  const link = ada.page.url()
+  const ben = await visit('ben', link.slice(0, -1))
+  await ben.says('This invite link is cut short')
+  await ben.page.goto(link)
+  await ada.says('Others online: 1. You have no unshared edits.')
+  await ada.close()
+
+  await ben.says('Others online: 0.')
+  await ben.page.reload()
+  await ben.lists('tea', 'milk')
+  await ben.remove('milk')
+  const cara = await visit('cara', link)
+  await cara.add('jam')
+  for (const each of [ben, cara]) await each.lists('tea', 'jam')
+
+  const newLink = await ben.page.evaluate<string>(`moveGroup(peer, location.href, '${relay.url}')`)
+  await Promise.all([ben.page.waitForEvent('load'), ben.page.goto(newLink)])
+  await ben.add('cake')
+  const dan = await visit('dan', newLink)
+  await dan.lists('tea', 'jam', 'cake')
+  await cara.says('Others online: 0.')
+  await cara.lists('tea', 'jam')
+  expect([ada, ben, cara, dan].flatMap(({ complaints }) => complaints)).toEqual([])
+}, 400_000)
+
+test('the React hooks show a collection, presence, shared text and the group', async () => {
+  const site = await serveTabPage(new URL('browsers-alone/react-app.ts', import.meta.url))
+  onTestFinished(() => site.close())
+  const browser = await startBrowser()
+  onTestFinished(() => browser.close())
+  const invite = createInvite({ relays: relay.url })
+  const open = async (name: string): Promise<Page> => {
+    const page = await browser.newPage()
+    await page.goto(inviteLink(`${site.url}?${name}`, invite))
+    return page
+  }
+  const expectShown = (page: Page, expected: object): Promise<void> =>
+    eventually(async () =>
+      expect(JSON.parse(await page.getByRole('button').innerText())).toMatchObject(expected)
+    )
+
+  const ada = await open('Ada')
+  await ada.getByRole('button').click()
+  await expectShown(ada, { online: 0, isShared: false, visitors: ['Ada'], likes: 1, text: 'Ada' })
+
+  const ben = await open('Ben')
+  await expectShown(ben, { likes: 1, text: 'Ada' })
+  await ben.getByRole('button').click()
+  const together = { online: 1, isShared: true, visitors: ['Ada', 'Ben'], likes: 2, text: 'BenAda' }
+  for (const page of [ada, ben]) await expectShown(page, together)
+
+  await ada.close()
+  await ben.reload()
+  await ben.getByRole('button').click()
+  await expectShown(ben, {
+    online: 0,
+    isShared: false,
+    visitors: ['Ben'],
+    likes: 3,
+    text: 'BenBenAda'
+  })
+}, 400_000)

@@ -1,0 +1,227 @@
+/** The story of `npm run long -- homes`. `homes-run.ts` starts this file in new namespaces. */
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { chromium } from 'playwright'
+import type { Peer } from '../../../src/entry/nodejs.ts'
+import { Shell } from '../../setup/followed-page.ts'
+import { serveFriendsPage, Visit } from '../../setup/friends-page.ts'
+import { projectFolder } from '../../setup/project.ts'
+import { poll } from '../../setup/scrape.ts'
+import {
+  buildHome,
+  createInternet,
+  serverIp,
+  setRouter,
+  startCoturn,
+  type Router
+} from './internet.ts'
+
+/** In the page. */
+declare const peer: Peer
+
+const people = ['ada', 'ben', 'cara', 'dan', 'copy'] as const
+type Person = (typeof people)[number]
+
+interface Network {
+  readonly routerOf: (person: Person) => Router
+  /** How Ben reaches Cara, and how he reaches Dan. */
+  readonly ways: readonly string[]
+}
+
+const networks: Readonly<Record<string, Network>> = {
+  udp: { routerOf: () => 'plain', ways: ['direct', 'direct'] },
+  'no-udp': { routerOf: () => 'no-udp', ways: ['relayed', 'relayed'] },
+  mixed: {
+    routerOf: person => (person === 'dan' ? 'no-udp' : 'plain'),
+    ways: ['direct', 'relayed']
+  }
+}
+
+const { values } = parseArgs({
+  options: { minutes: { type: 'string', default: '1' }, only: { type: 'string' } }
+})
+const minutes = Number(values.minutes)
+const chosen = Object.entries(networks).filter(([name]) => name === (values.only ?? name))
+assert.ok(minutes >= 0 && chosen.length > 0, 'Usage: homes [--minutes N] [--only udp|no-udp|mixed]')
+
+const dynamesh = `'${process.execPath}' '${join(projectFolder, 'dist/cli/main.js')}'`
+const relayPort = 4310
+const homeOf = (person: Person): number => people.indexOf(person) + 1
+const isListening = (port: number): Promise<boolean> =>
+  fetch(`http://127.0.0.1:${port}/health`).then(
+    () => true,
+    () => false
+  )
+
+async function startRelay(): Promise<Shell> {
+  const started = new Shell('/run', `exec ${dynamesh} relay --port ${relayPort}`)
+  await poll('the relay', () => isListening(relayPort))
+  return started
+}
+
+/** The page is on port 443, and the relay on 8443. */
+async function startCaddy(pageHost: string): Promise<void> {
+  const siteOf = (port: number, to: string): string =>
+    `:${port} {\ntls site.pem site.key\nreverse_proxy ${to}\n}\n`
+  writeFileSync(
+    '/run/Caddyfile',
+    `{\nadmin off\nauto_https off\n}\n${siteOf(443, pageHost)}${siteOf(8443, `127.0.0.1:${relayPort}`)}`
+  )
+  const caddy = new Shell(
+    '/run',
+    `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example -addext subjectAltName=IP:${serverIp} -keyout site.key -out site.pem
+    exec caddy run`,
+    { XDG_DATA_HOME: '/run', XDG_CONFIG_HOME: '/run' }
+  )
+  await poll('Caddy', () => caddy.hasPrinted('serving initial configuration'))
+}
+
+/** Counts closed connections while the peers are idle, which is when NATs and proxies cut them. */
+async function dropsAmong(visits: readonly Visit[]): Promise<readonly string[]> {
+  const logs = await Promise.all(
+    visits.map(({ page }) =>
+      page.evaluateHandle(others => {
+        const log: string[] = []
+        const note = (what: string): void =>
+          void log.push(`${new Date().toISOString()} ${peer.peerId}: ${what}`)
+        const directPeers = (): readonly string[] =>
+          peer.status().links.flatMap(link => (link.way === 'direct' ? [link.peer] : []))
+        let before = directPeers()
+        peer.addEventListener('connection:closed', ({ detail }) =>
+          note(`closed ${JSON.stringify(detail)}`)
+        )
+        peer.group().subscribe(({ online }) => {
+          if (online.length < others) note(`only ${online.length} online`)
+        })
+        setInterval(() => {
+          const now = directPeers()
+          for (const id of before) if (!now.includes(id)) note(`the direct link to ${id} has ended`)
+          before = now
+        }, 1000)
+        return log
+      }, visits.length)
+    )
+  )
+  await pause(minutes * 60_000)
+  return (await Promise.all(logs.map(log => log.jsonValue()))).flat()
+}
+
+async function tellStory(name: string, { routerOf, ways }: Network): Promise<void> {
+  for (const person of people) setRouter(homeOf(person), routerOf(person))
+  const visits: Visit[] = []
+  const visit = async (person: Person, address: string): Promise<Visit> => {
+    const profile = await chromium.launchPersistentContext(
+      `/run/${name}-${person}`,
+      homes.get(person)
+    )
+    const opened = await Visit.open(profile, address)
+    visits.push(opened)
+    return opened
+  }
+  let sinceMs = performance.now()
+  const passed = (step: string): void => {
+    console.log(`ok  ${name}: ${step} (${((performance.now() - sinceMs) / 1000).toFixed(1)} s)`)
+    sinceMs = performance.now()
+  }
+  let relay = await startRelay()
+
+  const ada = await visit('ada', `https://${serverIp}/`)
+  for (const title of ['tea', 'milk']) await ada.add(title)
+  await ada.says('Others online: 0. Some edits are only on this device.')
+  const link = ada.page.url()
+  let [ben, cara] = await Promise.all([visit('ben', link), visit('cara', link)])
+  for (const each of [ben, cara]) await each.lists('tea', 'milk')
+  await ada.says('Others online: 2. You have no unshared edits.')
+  passed('Ada founds a list, and two friends get it')
+
+  await ada.close()
+  await cara.add('jam')
+  await ben.lists('tea', 'milk', 'jam')
+  await ben.says('Others online: 1.')
+  passed('the founder leaves for good')
+
+  await Promise.all([ben.close(), cara.close()])
+  ben = await visit('ben', link)
+  await ben.lists('tea', 'milk', 'jam')
+  await ben.remove('milk')
+  await ben.close()
+  cara = await visit('cara', link)
+  await cara.add('rice')
+  await cara.lists('tea', 'milk', 'jam', 'rice')
+  ben = await visit('ben', link)
+  const titles = ['tea', 'jam', 'rice']
+  for (const each of [ben, cara]) await each.lists(...titles)
+  passed('everybody leaves, edits alone, and returns')
+
+  await relay.stop('SIGKILL')
+  await ben.add('salt')
+  titles.push('salt')
+  relay = await startRelay()
+  await cara.lists(...titles)
+  passed('the relay is killed, and restarts')
+
+  const copy = new Shell(
+    '/run',
+    `exec ip netns exec home${homeOf('copy')} ${dynamesh} start --data ${name}-copy`,
+    {
+      DYNAMESH_INVITE: link,
+      NODE_EXTRA_CA_CERTS: '/run/site.pem'
+    }
+  )
+  for (const each of [ben, cara]) await each.says('Others online: 2.')
+  await poll('the copy has stored the list', async () => {
+    const keys = new Shell('/run', `${dynamesh} keys --data ${name}-copy`)
+    await keys.ended
+    const ids = await ben.page.evaluate(async () =>
+      (await peer.range('items')).entries.map(({ itemText }) => itemText)
+    )
+    return ids.every(id => keys.output.includes(String(id)))
+  })
+  passed('a Node.js peer joins by the link')
+
+  await Promise.all([ben.close(), cara.close()])
+  await relay.stop()
+  relay = await startRelay()
+  const dan = await visit('dan', link)
+  await dan.lists(...titles)
+  passed('after another restart, a newcomer gets the list from that peer alone')
+
+  ;[ben, cara] = await Promise.all([visit('ben', link), visit('cara', link)])
+  const online = [ben, cara, dan]
+  for (const each of online) await each.says('Others online: 3.')
+  for (const [at, other] of [cara, dan].entries()) {
+    const peerId = await other.page.evaluate(() => peer.peerId)
+    await ben.page.waitForFunction(
+      ([id, way]) => peer.status().links.some(each => each.peer === id && each.way === way),
+      [peerId, ways[at]],
+      { polling: 200 }
+    )
+  }
+  passed(`all four are connected, and Ben's links to browsers are ${ways.join(' and ')}`)
+
+  const drops = await dropsAmong(online)
+  await dan.add('cake')
+  for (const each of online) await each.lists(...titles, 'cake')
+  assert.deepEqual(drops, [], `${drops.length} drops in ${minutes} min:\n${drops.join('\n')}`)
+  passed(`0 drops on 6 links in ${minutes} min`)
+
+  const complaints = [...new Set(visits.flatMap(each => each.complaints))]
+  for (const complaint of complaints) console.log(`    a page said: ${complaint}`)
+  assert.ok(!complaints.some(complaint => complaint.startsWith('uncaught')))
+  await Promise.all([...online.map(each => each.close()), copy.stop()])
+  await relay.stop()
+}
+
+createInternet()
+startCoturn()
+const homes = new Map(people.map(person => [person, buildHome(homeOf(person))]))
+const site = await serveFriendsPage('/run/site', `https://${serverIp}:8443`, {
+  iceServers: [{ urls: `stun:${serverIp}` }]
+})
+await startCaddy(new URL(site.url).host)
+for (const [name, network] of chosen) await tellStory(name, network)
+// The servers end with this process, which is the first of its namespace.
+process.exit(0)

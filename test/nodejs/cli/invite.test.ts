@@ -1,0 +1,91 @@
+/** Commands that join by an invite link, or at a relay. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { createInvite, createPeer, inviteLink } from '../../../src/entry/nodejs.ts'
+import { startRelay } from '../../../src/entry/relay.ts'
+import { RunningProgram } from '../../setup/program-process.ts'
+import { runCommand } from '../../setup/test-terminal.ts'
+import { until } from '../../setup/until.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'dynamesh-invite-'))
+const relay = await startRelay({ port: 0, host: '127.0.0.1' })
+afterAll(async () => {
+  await relay.stop()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+function saved(name: string, text: string): string {
+  writeFileSync(join(folder, name), text)
+  return join(folder, name)
+}
+
+const invite = createInvite({ relays: relay.url })
+const link = inviteLink('https://list.example/', invite)
+const linkFile = saved('friends.link', `# Our list\r\n${link}\r\n`)
+
+test('start keeps a copy after the founder has gone, and other commands reach it by the link', async () => {
+  const founder = await createPeer({ ...invite, storage: 'memory' })
+  onTestFinished(() => founder.stop())
+  await founder.put('cart', null, 'tea')
+  const data = join(folder, 'copy')
+  const copy = new RunningProgram(['start', '--invite-file', linkFile, '--data', data])
+  onTestFinished(async () => void (await copy.stop()))
+  await copy.event(line => line.event === 'ready')
+  await until(() => founder.group().snapshot().isShared)
+  await founder.stop()
+
+  const environment = { DYNAMESH_INVITE: link }
+  const patient = ['--timeout', '1m']
+  expect(await runCommand(['get', 'cart', ...patient], { environment })).toMatchObject({
+    text: 'tea'
+  })
+  const put = ['put', 'cart', '--value', 'jam', '--invite-file', linkFile, ...patient]
+  expect(await runCommand(put)).toMatchObject({ code: 0 })
+  expect(await runCommand(['get', 'cart', '--data', data], { environment })).toMatchObject({
+    text: 'jam'
+  })
+  expect(JSON.stringify([copy.lines, copy.notes])).not.toContain(invite.secret)
+}, 240_000)
+
+test('flags and a configuration file name relays and full replication without a link', async () => {
+  const secretFile = saved('club.secret', createInvite({ relays: relay.url }).secret)
+  const config = {
+    cluster: 'club',
+    relay: [relay.url],
+    replicas: 'all',
+    secretFile,
+    data: join(folder, 'club'),
+    port: 0,
+    wsPort: 0
+  }
+  const server = new RunningProgram([
+    'start',
+    '--config',
+    saved('club.json', JSON.stringify(config))
+  ])
+  onTestFinished(async () => void (await server.stop()))
+  await server.event(line => line.event === 'ready')
+  const flags = `--cluster club --relay ${relay.url} --replicas all --timeout 1m`.split(' ')
+  expect(
+    await runCommand(['put', 'cart', '--value', 'tea', '--secret-file', secretFile, ...flags])
+  ).toMatchObject({ code: 0 })
+  expect((await runCommand(['get', 'cart', '--data', config.data])).text).toBe('tea')
+}, 240_000)
+
+test.each([
+  ['a link that is cut short', ['--invite-file', saved('cut', link.slice(0, -3))], /cut short/],
+  ['a file with only the secret', ['--invite-file', saved('bare', invite.secret)], /has no invite/],
+  ['a link beside --cluster', ['--invite-file', linkFile, '--cluster', 'shop'], /Both --cluster/],
+  ['a link in place of its file', ['--invite-file', link], /takes a file's name/],
+  ['a link as an argument', [link], /--invite-file/],
+  ['a link after --invite', ['--invite', link], /--invite-file/],
+  ['a link after --join', ['--join', link], /--invite-file/],
+  ['a link after --relay', ['--invite-file', linkFile, '--relay', link], /relay/]
+])('start refuses %s, and does not print the secret', async (_what, words, why) => {
+  const { code, text, stderr } = await runCommand(['start', '--verbose', ...words], { folder })
+  expect(code).not.toBe(0)
+  expect(stderr).toMatch(why)
+  expect(text + stderr).not.toContain(invite.secret)
+})

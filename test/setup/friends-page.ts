@@ -1,0 +1,103 @@
+/** The page of the guide "Browsers alone", built as the guide says, and a person who uses it. */
+import assert from 'node:assert/strict'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { BrowserContext, Page } from 'playwright'
+import { preview } from 'vite'
+import { Shell, stepsOf } from './followed-page.ts'
+import { linkPackages } from './linked-app.ts'
+import { poll } from './scrape.ts'
+import type { TabPage } from './tab-page.ts'
+
+const patienceMs = 120_000
+
+/**
+ * Differs from the guide in the relay's URL and in `options`, which are added to those of the peer.
+ * It also makes `peer` and the guide's `moveGroup` global.
+ */
+export async function serveFriendsPage(
+  folder: string,
+  relayUrl: string,
+  options: object = {}
+): Promise<TabPage> {
+  const steps = stepsOf('docs/guides/browsers-alone.md')
+  const textOf = (name: string): string => steps.find(({ file }) => file === name)?.text ?? ''
+  let html = textOf('friends.html')
+  for (const [before, after] of [
+    ['http://localhost:4310', relayUrl],
+    ['{ ...invite,', `$& ...${JSON.stringify(options)},`],
+    ['const find =', `import { moveGroup } from './move-group.js'\n$&`],
+    ['const items =', 'Object.assign(globalThis, { peer, moveGroup })\n$&']
+  ] as const) {
+    assert.ok(html.includes(before), `the guide's page has ${before}`)
+    html = html.replace(before, after)
+  }
+  mkdirSync(folder, { recursive: true })
+  linkPackages(folder)
+  writeFileSync(join(folder, 'index.html'), html)
+  writeFileSync(join(folder, 'move-group.js'), textOf('move-group.js'))
+  await new Shell(folder, 'npx vite build').succeeds()
+  const server = await preview({
+    root: folder,
+    configFile: false,
+    preview: { host: '127.0.0.1', port: 0 }
+  })
+  return { url: server.resolvedUrls?.local[0] ?? '', close: () => void server.close() }
+}
+
+/** One visit to the page, from the start of a browser to its end. */
+export class Visit {
+  readonly page: Page
+  /** Uncaught errors, and the library's warnings. */
+  readonly complaints: string[] = []
+
+  private constructor(page: Page) {
+    this.page = page
+    page.setDefaultTimeout(patienceMs)
+    page.on('pageerror', error => this.complaints.push(`uncaught: ${error.message}`))
+    page.on('console', message => {
+      if (message.text().startsWith('dynamesh')) this.complaints.push(message.text())
+    })
+  }
+
+  static async open(profile: BrowserContext, link: string): Promise<Visit> {
+    const visit = new Visit(await profile.newPage())
+    await visit.page.goto(link)
+    return visit
+  }
+
+  async add(title: string): Promise<void> {
+    await this.page.getByLabel('New item').fill(title)
+    await this.page.getByRole('button', { name: 'Add' }).click()
+    await this.page.getByRole('listitem').getByText(`${title} Remove`).waitFor()
+  }
+
+  async remove(title: string): Promise<void> {
+    const item = this.page.getByRole('listitem').filter({ hasText: title })
+    await item.getByRole('button').click()
+    await item.waitFor({ state: 'detached' })
+  }
+
+  /** Waits until the list has exactly these titles. */
+  async lists(...titles: readonly string[]): Promise<void> {
+    const expected = titles.map(title => `${title} Remove`).toSorted()
+    const shown = async (): Promise<readonly string[]> =>
+      (await this.page.getByRole('listitem').allTextContents()).toSorted()
+    await poll(
+      'the list',
+      async () => isDeepStrictEqual(await shown(), expected),
+      patienceMs
+    ).catch(async () => assert.deepEqual(await shown(), expected))
+  }
+
+  says(text: string): Promise<void> {
+    return this.page.getByText(text).waitFor()
+  }
+
+  /** Waits until the edits are on the disk, which is a moment after they show, and quits. */
+  async close(): Promise<void> {
+    await this.page.waitForFunction(`peer.sync().snapshot() !== 'saving'`)
+    await this.page.context().close()
+  }
+}
