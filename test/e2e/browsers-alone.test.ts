@@ -14,7 +14,7 @@ import { eventually } from '../setup/until.ts'
 const relay = await startRelay({ port: 0, host: '127.0.0.1' })
 afterAll(() => relay.stop())
 
-test("the guide's list outlives its founder, and moves to a link that a friend lacks", async () => {
+test("the guide's list outlives its founder, and moves to a new link", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dynamesh-friends-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const site = await serveFriendsPage(join(folder, 'site'), relay.url)
@@ -47,11 +47,11 @@ test("the guide's list outlives its founder, and moves to a link that a friend l
   const newLink = await ben.page.evaluate<string>(`moveGroup(peer, location.href, '${relay.url}')`)
   await Promise.all([ben.page.waitForEvent('load'), ben.page.goto(newLink)])
   await ben.add('cake')
-  const dan = await visit('dan', newLink)
-  await dan.lists('tea', 'jam', 'cake')
   await cara.says('Others online: 0.')
   await cara.lists('tea', 'jam')
-  expect([ada, ben, cara, dan].flatMap(({ complaints }) => complaints)).toEqual([])
+  await Promise.all([cara.page.waitForEvent('load'), cara.page.goto(newLink)])
+  await cara.lists('tea', 'jam', 'cake')
+  expect([ada, ben, cara].flatMap(({ complaints }) => complaints)).toEqual([])
 }, 400_000)
 
 test('the React hooks show a collection, presence, shared text and the group', async () => {

@@ -79,8 +79,8 @@ async function startCaddy(pageHost: string): Promise<void> {
   await poll('Caddy', () => caddy.hasPrinted('serving initial configuration'))
 }
 
-/** Counts closed connections while the peers are idle, which is when NATs and proxies cut them. */
-async function dropsAmong(visits: readonly Visit[]): Promise<readonly string[]> {
+/** Returns a function that lists the links which these pages have lost since. */
+async function watchDrops(visits: readonly Visit[]): Promise<() => Promise<readonly string[]>> {
   const logs = await Promise.all(
     visits.map(({ page }) =>
       page.evaluateHandle(others => {
@@ -105,8 +105,7 @@ async function dropsAmong(visits: readonly Visit[]): Promise<readonly string[]> 
       }, visits.length)
     )
   )
-  await pause(minutes * 60_000)
-  return (await Promise.all(logs.map(log => log.jsonValue()))).flat()
+  return async () => (await Promise.all(logs.map(log => log.jsonValue()))).flat()
 }
 
 async function tellStory(name: string, { routerOf, ways }: Network): Promise<void> {
@@ -202,16 +201,21 @@ async function tellStory(name: string, { routerOf, ways }: Network): Promise<voi
   }
   passed(`all four are connected, and Ben's links to browsers are ${ways.join(' and ')}`)
 
-  const drops = await dropsAmong(online)
+  const dropsSoFar = await watchDrops(online)
+  // Nobody edits meanwhile, because NATs and proxies cut the links that are idle.
+  await pause(minutes * 60_000)
+  const drops = await dropsSoFar()
   await dan.add('cake')
   for (const each of online) await each.lists(...titles, 'cake')
   assert.deepEqual(drops, [], `${drops.length} drops in ${minutes} min:\n${drops.join('\n')}`)
   passed(`0 drops on 6 links in ${minutes} min`)
+  await copy.stop()
+  await poll('a real drop is counted', async () => (await dropsSoFar()).length > 0)
 
   const complaints = [...new Set(visits.flatMap(each => each.complaints))]
   for (const complaint of complaints) console.log(`    a page said: ${complaint}`)
   assert.ok(!complaints.some(complaint => complaint.startsWith('uncaught')))
-  await Promise.all([...online.map(each => each.close()), copy.stop()])
+  await Promise.all(online.map(each => each.close()))
   await relay.stop()
 }
 
