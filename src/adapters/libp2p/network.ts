@@ -337,6 +337,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     const dialled = this.#dialler.obstacles.get(target)
     const rendezvous = this.#rendezvous
     if (rendezvous === undefined || this.#reach(target as PeerId) !== 'not') return dialled
+    // A cluster that is also joined by address has servers, which need not be at a relay.
+    if (dialled !== undefined && this.#options.join.length > 0) return dialled
     if (isKeyId(target)) return rendezvous.obstacle(target as PeerId, dialled)
     return rendezvous.statuses().find(({ url }) => url === target)?.obstacle ?? dialled
   }
@@ -403,8 +405,20 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #connectionClosed(connection: Connection): void {
     this.#sessions.get(connection.id)?.abort(undefined)
     if (this.#stopping !== undefined) return
+    this.#resumeGossip(connection)
     this.#mesh?.review()
     this.#updateAddresses()
+  }
+
+  /**
+   * Gossipsub keeps its stream on the first connection to a peer, and opens no other when that one
+   * is replaced, as a circuit is by WebRTC. Meeting the peer again makes it open one.
+   */
+  #resumeGossip({ remotePeer }: Connection): void {
+    const session = this.#table.current(remotePeer.toString() as PeerId)
+    if (session === undefined || this.#handlers?.clients?.has(session.peer) === true) return
+    for (const connection of this.#host?.libp2p.getConnections(remotePeer) ?? [])
+      if (this.#sessions.get(connection.id) === session) this.#mesh?.meet(connection)
   }
 
   #accept(lane: LaneName, stream: Stream, connection: Connection): void {
