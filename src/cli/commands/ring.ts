@@ -1,4 +1,5 @@
 /** `dynamesh ring`: how the partitions are spread over the peers, or where one key lives. */
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import type { KeyPlacement, RingInfo } from '../../store/api/status.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
 import type { Command } from '../invocation/command.ts'
@@ -85,7 +86,7 @@ function ringText(ring: RingInfo, members: readonly MemberInfo[]): string {
   })
   const head = pairs([
     ['ring', ring.digest],
-    ['partitions', `${ring.partitions}, each on ${ring.replicas} peers when there are as many`],
+    ['partitions', `${ring.partitions}, each on ${isFullyReplicated(ring) ? 'every member' : `${ring.replicas} peers when there are as many`}`],
     ...ring.warnings.map(warning => ['warning', warning] as const)
   ])
   return `${head}\n\n${table(columns, rows)}`

@@ -5,6 +5,7 @@
 import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { keyBytesMax } from '../../core/limits.ts'
+import { replicasOption } from '../../core/ring/full-replication.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { storedNames } from '../../store/operations/stored-names.ts'
@@ -46,7 +47,7 @@ async function answer(
   const { peer, entry, ticketFor } = browsed
   if (pathname === '/browse/cluster') {
     const { partitions, replicas } = peer.ring()
-    return { cluster: peer.cluster, join: pageAddresses(browsed), partitions, replicas, ...entry }
+    return { cluster: peer.cluster, join: pageAddresses(browsed), partitions, replicas: replicasOption(replicas), ...entry }
   }
   if (pathname === '/browse/ticket' && ticketFor !== undefined)
     return { ticket: ticketFor(searchParams.get('peerId') ?? '') }

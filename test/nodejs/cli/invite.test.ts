@@ -72,6 +72,7 @@ test('flags and a configuration file name relays and full replication without a 
     await runCommand(['put', 'cart', '--value', 'tea', '--secret-file', secretFile, ...flags])
   ).toMatchObject({ code: 0 })
   expect((await runCommand(['get', 'cart', '--data', config.data])).text).toBe('tea')
+  expect((await runCommand(['ring', '--data', config.data])).text).toContain('on every member')
 }, 240_000)
 
 test.each([
