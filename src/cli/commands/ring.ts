@@ -86,7 +86,10 @@ function ringText(ring: RingInfo, members: readonly MemberInfo[]): string {
   })
   const head = pairs([
     ['ring', ring.digest],
-    ['partitions', `${ring.partitions}, each on ${isFullyReplicated(ring) ? 'every member' : `${ring.replicas} peers when there are as many`}`],
+    [
+      'partitions',
+      `${ring.partitions}, each on ${isFullyReplicated(ring) ? 'every member' : `${ring.replicas} peers when there are as many`}`
+    ],
     ...ring.warnings.map(warning => ['warning', warning] as const)
   ])
   return `${head}\n\n${table(columns, rows)}`

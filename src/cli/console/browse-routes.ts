@@ -47,7 +47,13 @@ async function answer(
   const { peer, entry, ticketFor } = browsed
   if (pathname === '/browse/cluster') {
     const { partitions, replicas } = peer.ring()
-    return { cluster: peer.cluster, join: pageAddresses(browsed), partitions, replicas: replicasOption(replicas), ...entry }
+    return {
+      cluster: peer.cluster,
+      join: pageAddresses(browsed),
+      partitions,
+      replicas: replicasOption(replicas),
+      ...entry
+    }
   }
   if (pathname === '/browse/ticket' && ticketFor !== undefined)
     return { ticket: ticketFor(searchParams.get('peerId') ?? '') }
