@@ -109,6 +109,8 @@ export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
   relays(): readonly RelayStatus[]
+  /** True while a relay has other peers of the cluster, or has yet to answer. */
+  mayBeIntroduced(): boolean
   /** Ends all penalties and backoffs. */
   redial(): void
   /** Why a peer, a relay, or an address to join by, is not reached directly. */
@@ -266,6 +268,12 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     return (this.#rendezvous?.statuses() ?? []).map(relay =>
       relay.connected ? relay : { ...relay, obstacle: this.obstacle(relay.url) }
     )
+  }
+
+  mayBeIntroduced(): boolean {
+    const isFirstAttempt = ({ connected, obstacle }: RelayStatus): boolean =>
+      !connected && obstacle === undefined
+    return (this.#rendezvous?.peerCount ?? 0) > 0 || this.relays().some(isFirstAttempt)
   }
 
   disconnect(peer: PeerId): void {

@@ -114,7 +114,8 @@ export class PutRequest extends Machine<PutRequestParts> {
     const { routing, member } = this.parts
     const { order } = this.put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
-    const chosen = this.#chooseCoordinator()
+    // A full replica reads only its own copies, so its writes must be there first.
+    const chosen = isFullReplica(routing) ? this.#selfIfUntried : this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
@@ -144,11 +145,10 @@ export class PutRequest extends Machine<PutRequestParts> {
 
   /**
    * A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers
-   * any other that is as durable. A full replica takes no other, since it reads only its own copies.
+   * any other that is as durable.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { routing, member, affinity, puts } = this.parts
-    if (isFullReplica(routing)) return this.#tried.has(routing.self) ? undefined : routing.self
     const partition = partitionOfKey(routing.ring(), this.put.key)
     if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
       this.#tried.add(routing.self)
@@ -271,6 +271,11 @@ export class PutRequest extends Machine<PutRequestParts> {
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
     if (next !== undefined && ownersOf(routing, this.put.key).includes(next)) this.#next()
     else this.#fail()
+  }
+
+  get #selfIfUntried(): PeerId | undefined {
+    const { self } = this.parts.routing
+    return this.#tried.has(self) ? undefined : self
   }
 
   get #isUncertain(): boolean {

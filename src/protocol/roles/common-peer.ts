@@ -88,6 +88,8 @@ export interface RingPeerOptions
   readonly fixedRows?: readonly BatchOperation[]
   /** The peers to join by: their ids, or their addresses where those have none. */
   readonly entryPeers?: readonly string[]
+  /** True if it finds the other members at relays alone. */
+  readonly meetsAtRelays?: boolean
   readonly keysMax?: number
   /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
   readonly isSpareKey?: (key: Uint8Array) => boolean

@@ -24,7 +24,7 @@ import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
 import type { ForwardingParts, ForwardingRole } from './forwarding/parts.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
-import { entryPeersOf } from './connectivity.ts'
+import { entryPeersOf, meetsAtRelays } from './connectivity.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 interface PeerCode {
@@ -51,32 +51,14 @@ export function createRingPeer(
   const identity = platform.identity(state.seed)
   const isClient = tickets?.isClient === true
   const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
-  const { weight, durable, zone, keysMax, evictAfterMs, tombstoneGraceMs } = options
+  const { weight, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
-  const hasOthers = options.join.length > 0 || knowsOwners(state, identity.peerId)
-  const isFullReplica = isFullyReplicated(configuration) && weight > 0
-  // No view has a client's records, so each of its runs is a first one.
-  const start = startOfRun(
-    isClient ? undefined : own,
-    { weight, durable, settleMs: isClient ? 0 : options.settleMs },
-    hasOthers
-  )
-  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
-  // peers may have them.
-  const mustJoin =
-    (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
   const ringPeer = new Role({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
     verifier: platform.verifier,
     random: prng(toHex(platform.random.bytes(16))),
-    own: {
-      ...start,
-      status: mustJoin && !isFullReplica ? 'joining' : 'up',
-      durable,
-      zone,
-      replica: state.replica
-    },
+    own: ownMemberOf(identity.peerId, options, state, isClient),
     mintingId: mintingIdOf(
       state.mintingId,
       own,
@@ -94,11 +76,14 @@ export function createRingPeer(
     sums: state.sums,
     fixedRows: [...state.fixedRows, expiryMark],
     entryPeers: entryPeersOf(options.join),
+    meetsAtRelays: meetsAtRelays(options),
     keysMax,
     isSpareKey: isKeyOfRights,
     writeCheck: options.writeCheck,
     // With full replication every write goes to every member, so none is dialled only on demand.
-    neighboursMax: isFullReplica ? membersMax : (platform.defaults.neighboursMax ?? membersMax),
+    neighboursMax: isFullyReplicated(options)
+      ? membersMax
+      : (platform.defaults.neighboursMax ?? membersMax),
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,
     settling: { weight, settleMs: options.settleMs },
@@ -114,6 +99,36 @@ export function createRingPeer(
   })
   attachObservers(platform, ringPeer)
   return ringPeer
+}
+
+/** The member record with which this run begins. */
+function ownMemberOf(
+  self: PeerId,
+  options: CheckedPeerOptions,
+  state: StorageState,
+  isClient: boolean
+): RingPeerOptions['own'] {
+  const { weight, durable, zone } = options
+  const own = state.view.get(self)
+  const hasOthers = options.join.length > 0 || knowsOwners(state, self)
+  const isFullReplica = isFullyReplicated(options) && weight > 0
+  // No view has a client's records, so each of its runs is a first one.
+  const start = startOfRun(
+    isClient ? undefined : own,
+    { weight, durable, settleMs: isClient ? 0 : options.settleMs },
+    hasOthers
+  )
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
+  // peers may have them.
+  const mustJoin =
+    (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
+  return {
+    ...start,
+    status: mustJoin && !isFullReplica ? 'joining' : 'up',
+    durable,
+    zone,
+    replica: state.replica
+  }
 }
 
 function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer): void {

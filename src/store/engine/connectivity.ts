@@ -353,8 +353,9 @@ export class Connectivity {
   }
 
   /**
-   * For a full replica that is new and empty: resolves when a member has given it everything, when
-   * nobody turns out to be online, or after its `timeoutMs`. Its first read would else be empty.
+   * For a new and empty peer that is up from its start: resolves when an owner has given it its
+   * copies, when nobody turns out to be online, or after its `timeoutMs`. Its first read would
+   * otherwise be empty.
    */
   async firstCaughtUp(): Promise<void> {
     const { ringPeer, options, clock } = this.#parts
@@ -370,7 +371,8 @@ export class Connectivity {
 
   #mayMeetOwner(): boolean {
     const { ringPeer, network } = this.#parts
-    if (!ringPeer.membership.knowsMembers) return this.isOnline || this.#hasHope()
+    if (!ringPeer.membership.knowsMembers)
+      return this.isOnline || this.#hasHope() || network.mayBeIntroduced?.() === true
     return otherMembers(ringPeer).some(
       peer => ringPeer.isReachable(peer) || network.obstacle?.(peer) === undefined
     )
@@ -407,6 +409,11 @@ export class Connectivity {
     if (this.refusal !== undefined)
       this.#parts.options.logger.warn('this peer is not let in', { ...this.refusal })
   }
+}
+
+/** True for a peer that has relays, and no member to join by. */
+export function meetsAtRelays({ relays, join }: CheckedPeerOptions): boolean {
+  return relays.length > 0 && join.length === 0
 }
 
 /** Several addresses may lead to one peer; their last part is its id. A URL stands for itself. */

@@ -231,13 +231,13 @@ export class Ranges {
   ): Promise<Reading> {
     if (!isWhole(record))
       return this.#reads.read(key, request, (await this.#view.find(key))?.confirmed)
-    const lastCopy = this.#parts.protocol.mayHaveLastCopy(key)
-      ? await this.#reads.lastCopy(key, record)
-      : undefined
+    const ownCopy = this.#reads.mayLack(key, { status: 'ok' })
+      ? await this.#reads.lastCopy(key, record, hintedCopy)
+      : hintedCopy
     return this.#reads.answered(
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
-      { record, hintedCopy: lastCopy ?? hintedCopy, isHere },
+      { record, hintedCopy: ownCopy, isHere },
       mustBeMet(request, 'r')
     )
   }

@@ -67,12 +67,13 @@ export class Reads {
     // owner has replied without it.
     const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
     const outcome = this.judged(key, asked, await this.#ask(key, request, known))
-    const mayLack = outcome.status === 'ok' && this.#parts.protocol.mayHaveLastCopy(key)
-    const lastCopy = mayLack ? await this.lastCopy(key, outcome.record) : undefined
+    const hintedCopy = this.mayLack(key, outcome)
+      ? await this.lastCopy(key, outcome.record, hinted)
+      : hinted
     const reading = this.answered(
       key,
       outcome,
-      { record: outcome.record, hintedCopy: lastCopy ?? hinted, isHere: outcome.isHere },
+      { record: outcome.record, hintedCopy, isHere: outcome.isHere },
       isQuorumExplicit
     )
     if (outcome.status === 'ok' || outcome.status === 'too-large' || isQuorumExplicit)
@@ -96,14 +97,27 @@ export class Reads {
     return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
   }
 
+  /** True if the owners have answered, and the cache here may still have the last copy of a write. */
+  mayLack(key: Uint8Array, { status }: Pick<GetOutcome, 'status'>): boolean {
+    return (
+      status === 'ok' &&
+      this.#parts.protocol.mayHaveLastCopy(key) &&
+      (this.#view.kept.mayHave(key) || this.#view.watchesOf(key).length > 0)
+    )
+  }
+
   /**
    * The cached copy of the key, if it has writes that the owners' answer lacks. The owners that had
    * those writes may all be gone, so the copy goes to the new owners, as in a read repair.
+   * Otherwise it returns the `hinted` copy.
    */
-  async lastCopy(key: Uint8Array, answer: WholeRecord): Promise<WholeRecord | undefined> {
-    if (!this.#view.kept.mayHave(key) && this.#view.watchesOf(key).length === 0) return undefined
+  async lastCopy(
+    key: Uint8Array,
+    answer: WholeRecord,
+    hinted: WholeRecord | undefined
+  ): Promise<WholeRecord | undefined> {
     const cached = (await this.#view.find(key))?.confirmed
-    if (cached === undefined || !hasValue(cached) || hasAll(answer, cached)) return undefined
+    if (cached === undefined || !hasValue(cached) || hasAll(answer, cached)) return hinted
     return this.#restore?.(key, cached) ?? cached
   }
 

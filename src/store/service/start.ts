@@ -14,7 +14,7 @@ import { Calls } from '../engine/calls.ts'
 import { counters } from '../runtime/counters.ts'
 import { Driver } from '../engine/driver.ts'
 import { clientRole } from '../engine/forwarding/client-role.ts'
-import { Connectivity } from '../engine/connectivity.ts'
+import { Connectivity, meetsAtRelays } from '../engine/connectivity.ts'
 import { notAdmitted } from '../engine/refusals.ts'
 import { noSeal, type HelloSeal } from '../engine/plain-hello.ts'
 import { handlers } from '../engine/network-handlers.ts'
@@ -116,7 +116,7 @@ async function startLifecycle(
     advanced
   }
   let started = await startRun(platform, checked, storage, lasting)
-  const { connectivity, protocol, tickets } = started.run
+  const { connectivity, tickets } = started.run
   const forgetGoodbye = platform.onGoodbye(() => {
     started.run.protocol.releaseSpares()
     started.run.network.goodbye()
@@ -156,10 +156,7 @@ async function startLifecycle(
   await started.indexed
   // A returning device can serve its local copies at once.
   const isNewcomer = !started.hasMetOthers && checked.join.length > 0 && tickets?.isAwaited !== true
-  if (protocol.isFullReplica) {
-    if (!started.hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
-  } else if (isNewcomer) await connectivity.firstReadable()
-  else if (checked.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
+  await firstContact(started, isNewcomer)
   // The storage may have been lost and reopened meanwhile.
   const { refusal } = started.run.connectivity
   if (
@@ -177,6 +174,15 @@ async function startLifecycle(
     await peer.stop()
   }
   throw notAdmitted(refusal)
+}
+
+/** Waits, for a bounded time, for the members that this peer's first read needs. */
+async function firstContact({ run, hasMetOthers }: Started, isNewcomer: boolean): Promise<void> {
+  const { connectivity, protocol, options } = run
+  if (protocol.isFullReplica || meetsAtRelays(options)) {
+    if (!hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
+  } else if (isNewcomer) await connectivity.firstReadable()
+  else if (options.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
 }
 
 /**

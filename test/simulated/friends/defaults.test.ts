@@ -104,12 +104,14 @@ describe.each([1, 2])('in seed %i', seed => {
 })
 
 test('the last member is up, and not isolated, after all others have left', async () => {
-  const cluster = await simulateCluster({ peers: 3 })
-  const [last, ...others] = cluster.peers.toReversed()
+  const cluster = await simulateCluster({ peers: 2 })
+  const others = cluster.peers
+  const last = cluster.add()
+  await cluster.settle()
   for (const peer of others)
     await cluster.ask(peer, leaving => leaving.leave()).catch(() => undefined)
   await cluster.run(minuteMs)
-  expect(await cluster.ask(last!, async peer => peer.status())).toMatchObject({
+  expect(await cluster.ask(last, async peer => peer.status())).toMatchObject({
     state: 'up',
     members: 1
   })

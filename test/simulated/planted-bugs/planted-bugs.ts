@@ -14,6 +14,7 @@ import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
+import { friendsBugs } from './friends-bugs.ts'
 import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -42,6 +43,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...viewBugs,
   ...outboxBugs,
   ...batchBugs,
+  ...friendsBugs,
   // Data types and expiry.
   {
     name: 'upgrades-add-up',

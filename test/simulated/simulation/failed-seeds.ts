@@ -1134,5 +1134,10 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 9100679,
     operations: 300,
     found: 'a peer that woke forwarded its backlog of gossip, which counted as a replay'
+  },
+  {
+    seed: 8300041,
+    operations: 400,
+    found: 'a browser took its own reply and that of a fallback for a quorum, and then refused it'
   }
 ]

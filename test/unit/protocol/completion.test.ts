@@ -26,5 +26,5 @@ test('the completion request of a peer that goes away is dropped, and the peer i
   expect(replies()).toEqual([])
 
   ask()
-  expect(replies()).toEqual([{ type: 'transfer-done', rings, lacking: [] }])
+  expect(replies()).toEqual([{ type: 'transfer-done', rings, lacking: [], unreceived: new Set() }])
 })

@@ -144,7 +144,7 @@ describe('a hello', () => {
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
       versionMin: 2,
-      versionMax: 4,
+      versionMax: 5,
       configuration: shop,
       greeting: greeting(ben)
     })

@@ -123,6 +123,10 @@ export class ForwardingNetwork implements JoiningNetwork {
     return this.#network.relays?.() ?? []
   }
 
+  mayBeIntroduced(): boolean {
+    return this.#network.mayBeIntroduced?.() === true
+  }
+
   redial(): void {
     this.#network.redial?.()
   }
