@@ -57,6 +57,7 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'membership',
     'access',
     'partition',
+    'serverless',
     'replica',
     'handoff',
     'requests',

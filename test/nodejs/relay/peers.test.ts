@@ -42,6 +42,16 @@ test('a newcomer gets a list of 1 MB through the relay, which is no member', asy
   )
 })
 
+test.each(['all', 3] as const)(
+  'with %s replicas, the first read of a newcomer has the data',
+  async replicas => {
+    // The founder, who meets nobody, would outlast the test if she waited for that time.
+    const options = { relays: (await testRelay()).url, replicas, timeoutMs: 600_000 }
+    await (await friend(options)).put('plan', null, 'north')
+    expect((await (await friend(options)).get('plan')).texts).toEqual(['north'])
+  }
+)
+
 test('peers that can dial each other leave the circuit', async () => {
   const options = { relays: (await testRelay()).url, listen: ['/ip4/127.0.0.1/tcp/0'] }
   const [ada] = [await friend(options), await friend(options)]
