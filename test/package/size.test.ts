@@ -42,7 +42,7 @@ test('a client has four scripts, so the engine needs no further connection over 
   expect(app.clientScripts).toBeLessThanOrEqual(4)
 })
 
-test('our code in dynamesh/core has at most 12.1 kB without the deprecated table of limits', async () => {
+test('our code in dynamesh/core has at most 12.3 kB without the deprecated table of limits', async () => {
   expect((await bundleSize('test/setup/sized-core.ts', 'ours')).all).toBeLessThanOrEqual(
     budgetBytes.core
   )

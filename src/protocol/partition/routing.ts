@@ -86,6 +86,30 @@ export function mayMissWrites(routing: Routing, partition: number): boolean {
   return !routing.isDurable(self) && routing.rings().serving.owners(partition).some(isOther)
 }
 
+/**
+ * `replied` has this peer, and the others that have answered a read. True if the only owner among
+ * them is this browser, whose replica alone proves nothing. While it lacks the key's copies, one
+ * other browser does not make up for a silent server either.
+ */
+export function areUnproven(
+  routing: Routing,
+  partition: number,
+  replied: readonly string[],
+  holdsCopies: () => boolean
+): boolean {
+  if (!mayMissWrites(routing, partition)) return false
+  // A fallback has only the writes that it has not handed over yet.
+  const owners = [routing.self, ...ownersInBoth(routing.rings(), partition)]
+  const peers = replied.filter(peer => owners.includes(peer as PeerId))
+  if (peers.length > 2) return false
+  const servers = routing
+    .ring()
+    .owners(partition)
+    .filter(owner => routing.isDurable(owner))
+  const hasNoServer = servers.length > 0 && !servers.some(server => peers.includes(server))
+  return peers.length === 1 || (hasNoServer && !holdsCopies())
+}
+
 /** The members of the next ring without this peer. */
 export function otherMembers(routing: Routing): readonly PeerId[] {
   return routing.ring().members.flatMap(({ peerId }) => (peerId === routing.self ? [] : [peerId]))

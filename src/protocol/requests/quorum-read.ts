@@ -15,7 +15,7 @@ import { covers } from '../../core/versions/causal-context.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { CallOutcome, QuorumOutcome } from '../machine/effect.ts'
 import type { Membership } from '../membership/membership.ts'
-import { firstReachable, isFullReplica, mayMissWrites, waits } from '../partition/routing.ts'
+import { areUnproven, firstReachable, isFullReplica, waits } from '../partition/routing.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import type { Witness } from '../machine/witness.ts'
@@ -234,18 +234,18 @@ export abstract class QuorumRead<
   /**
    * True if R replies would prove too little, and a better reply is on its way. A full replica
    * waits for its own, because the other members may have just arrived with nothing. Any other
-   * browser waits for a second owner, because its replica and a fallback may both have missed writes.
+   * browser waits for another owner, if the store would refuse the answer as unproven.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.parts
     const { pending } = this.tally
     if (isFullReplica(routing)) return pending.includes(routing.self)
-    if (this.asked.r === 1 || !this.#standings.has(routing.self)) return false
-    if (!mayMissWrites(routing, this.partition)) return false
-    const others = this.owners.filter(owner => owner !== routing.self)
+    const own = this.#standings.get(routing.self)
+    if (this.asked.r === 1 || own === undefined || routing.isDurable(routing.self)) return false
+    const holdsCopies = (): boolean => own === 'complete' && !routing.isJoining(routing.self)
     return (
-      !others.some(owner => this.#standings.has(owner)) &&
-      others.some(owner => pending.includes(owner))
+      this.owners.some(owner => pending.includes(owner)) &&
+      areUnproven(routing, this.partition, [...this.#standings.keys()], holdsCopies)
     )
   }
 

@@ -13,7 +13,7 @@ import { takeMintingId } from '../../protocol/membership/minting-id.ts'
 import { turnsSince } from '../../protocol/wire/versions.ts'
 import {
   isFullReplica,
-  mayMissWrites,
+  areUnproven,
   ownersOf,
   partitionOfKey,
   partitionOfList
@@ -161,26 +161,10 @@ export class Protocol {
     return countedOwners(this.#peer, key)
   }
 
-  /**
-   * True if the only owner among these peers is this browser, whose replica alone proves nothing.
-   * While it still lacks the key's copies, one other browser does not make up for a silent server
-   * either.
-   */
+  /** True if the replies of these peers, this browser among them, prove too little. */
   isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
     if (!replied.includes(this.peerId)) return false
-    const partition = this.partitionOf(key)
-    if (!mayMissWrites(this.#peer, partition)) return false
-    // A fallback has only the writes that it has not handed over yet.
-    const owners = [
-      this.peerId,
-      ...this.#peer.rings().serving.owners(partition),
-      ...this.owners(key)
-    ]
-    const peers = replied.filter(peer => owners.includes(peer as PeerId))
-    if (peers.length > 2) return false
-    const servers = this.owners(key).filter(owner => this.#peer.isDurable(owner))
-    const hasNoServer = servers.length > 0 && !servers.some(server => peers.includes(server))
-    return peers.length === 1 || (hasNoServer && !this.holds(key))
+    return areUnproven(this.#peer, this.partitionOf(key), replied, () => this.holds(key))
   }
 
   /** True if the owners of the list have said that they never received its partition. */

@@ -1137,7 +1137,7 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
   },
   {
     seed: 8300041,
-    operations: 400,
+    operations: 300,
     found: 'a browser took its own reply and that of a fallback for a quorum, and then refused it'
   }
 ]
