@@ -124,6 +124,12 @@ describe('limits', () => {
     expect(await ada.first('refused')).toEqual(refusal('200000 bytes an hour'))
   })
 
+  test('the pings of WebSocket count against the quota too', async () => {
+    const ada = await barePeer(await testRelay({ limits: { hourlyBytesMax: 70_000 } }))
+    for (let ping = 0; ping < 100; ping++) ada.socket.ping(new Uint8Array(125))
+    expect(await ada.first('refused')).toEqual(refusal('70000 bytes an hour'))
+  })
+
   test('a quota refills evenly, up to the bytes of one hour', () => {
     let nowMs = 0
     const quota = new ByteQuota(

@@ -12,6 +12,9 @@ const refusalTimeoutMs = 2000
 /** The memory that a queued message takes beside its bytes. */
 const queueEntryBytes = 512
 
+/** The status of a close after a refusal (RFC 6455, section 7.4.1). */
+const policyViolation = 1008
+
 export class PeerConnection {
   /** The address that the connection counts for. */
   readonly address: string
@@ -65,7 +68,7 @@ export class PeerConnection {
 
   refuse(message: string): void {
     this.send({ type: 'refused', message })
-    this.#socket.close()
+    this.#socket.close(policyViolation)
     this.#cancelTimeout()
     this.#cancelTimeout = this.#clock.schedule(refusalTimeoutMs, () => this.terminate())
   }

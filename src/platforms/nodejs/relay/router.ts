@@ -76,6 +76,10 @@ export class Router {
     this.#connections.set(connection, undefined)
     this.#byAddress.add(address, connection)
     socket.on('message', (data, isBinary) => this.#receive(connection, data as Buffer, isBinary))
+    socket.on('pong', data => this.#charge(connection, data))
+    socket.on('ping', data => {
+      if (this.#charge(connection, data) && socket.bufferedAmount === 0) socket.pong(data)
+    })
     connection.send({ type: 'challenge', version: relayVersion, nonce: connection.nonce })
   }
 
@@ -92,12 +96,18 @@ export class Router {
     return this.#quota.take(address, costBytes.connection)
   }
 
-  #receive(connection: PeerConnection, data: Buffer, isBinary: boolean): void {
-    if (!this.#connections.has(connection)) return
+  /** Counts a frame against the quota. False if the connection is refused. */
+  #charge(connection: PeerConnection, data: Buffer): boolean {
+    if (!this.#connections.has(connection)) return false
     this.#receivedBytes += data.length
-    const reason =
-      this.#quota.take(connection.address, data.length + costBytes.message) ??
-      this.#handle(connection, data, isBinary)
+    const reason = this.#quota.take(connection.address, data.length + costBytes.message)
+    if (reason !== undefined) this.#refuse(connection, reason)
+    return reason === undefined
+  }
+
+  #receive(connection: PeerConnection, data: Buffer, isBinary: boolean): void {
+    if (!this.#charge(connection, data)) return
+    const reason = this.#handle(connection, data, isBinary)
     if (reason !== undefined) this.#refuse(connection, reason)
     if (this.#queuedBytes > relayQueuedBytesMax) this.#dropSlowest()
   }

@@ -71,10 +71,9 @@ function upgradeListener(
     const host = hostOf(request.socket)
     const client = clientOf(host, headOf('/', request.rawHeaders, head))
     const address = networkOf(client?.isTrusted === true ? client.address : host)
-    webSockets.handleUpgrade(request, socket, head, opened => {
-      opened.on('ping', data => opened.bufferedAmount === 0 && opened.pong(data))
+    webSockets.handleUpgrade(request, socket, head, opened =>
       router.accept(opened, address, request.headers.origin)
-    })
+    )
   }
 }
 
