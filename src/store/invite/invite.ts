@@ -29,7 +29,7 @@ const clusterHashBytes = 16
 /** The checksum detects accidents only. A forger can compute it. */
 const checksumBytes = 4
 /** Matches also if the start or the end of the fragment is damaged, or all of it is escaped. */
-const INVITE_FIELD = /(?:^|&|%26)(?:secret|replicas|cluster)(?:=|%3D)/i
+const INVITE_FIELD = /(?:^|&|%26)(?:secret|replicas|join)(?:=|%3D)/i
 
 /** Checks the options, and derives the name of the cluster. */
 export function inviteOf(secret: string, options: InviteOptions): Invite {

@@ -49,6 +49,10 @@ test('a link that was sent once keeps its cluster, which names the storage', () 
   })
 })
 
+test('a route of the app in the fragment is no invite', () => {
+  expect(readInvite('#/view?zoom=1&cluster=3')).toBeUndefined()
+})
+
 test('each new invite has a cluster of its own, and keeps it at another relay', () => {
   expect(createInvite({ relays }).cluster).not.toBe(createInvite({ relays }).cluster)
   const moved = { ...invite, relays: ['https://new.example'] }
