@@ -109,7 +109,7 @@ export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
   relays(): readonly RelayStatus[]
-  /** True while a relay has other peers of the cluster, or has yet to answer. */
+  /** True while a relay has more peers than are connected, or has yet to answer. */
   mayBeIntroduced(): boolean
   /** Ends all penalties and backoffs. */
   redial(): void
@@ -273,7 +273,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   mayBeIntroduced(): boolean {
     const isFirstAttempt = ({ connected, obstacle }: RelayStatus): boolean =>
       !connected && obstacle === undefined
-    return (this.#rendezvous?.peerCount ?? 0) > 0 || this.relays().some(isFirstAttempt)
+    return (
+      (this.#rendezvous?.peerCount ?? 0) > this.#table.currents().length ||
+      this.relays().some(isFirstAttempt)
+    )
   }
 
   disconnect(peer: PeerId): void {

@@ -5,11 +5,9 @@ import { isRoomKey } from '../../core/room-key.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionParts } from './completion.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
-interface UnsentParts extends Pick<
-  CompletionParts,
-  'routing' | 'index' | 'hints' | 'transfer' | 'unshared'
-> {
+interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints' | 'transfer'> {
   readonly self: PeerId
   readonly status: MemberStatus
   readonly coordinator: { readonly open: { readonly size: number } }
@@ -37,9 +35,10 @@ export class UnsentCopies extends Machine<UnsentParts> {
 
   /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
-    const { routing, index, hints, coordinator, unshared } = this.parts
-    // A full replica keeps no hints for absent members, so any of its keys may have such a write.
-    if (!unshared.areAllShared) return index.keys + coordinator.open.size
+    const { routing, index, hints, coordinator } = this.parts
+    // With full replication, any other holder may have deleted its data since. So a copy is safe
+    // only once a leave has handed it over, and has dropped it here.
+    if (isFullyReplicated(routing.ring())) return index.keys + coordinator.open.size
     const ring = routing.ring()
     const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
       this.#ownersWithCopies(partition).filter(peer => !doomed.includes(peer))

@@ -18,7 +18,11 @@ export function ownersOwed(routing: Routing, partition: number): readonly PeerId
   const owners = routing.ring().owners(partition)
   if (routing.isLeaving() && isFullyReplicated(routing.ring())) {
     const reachable = owners.filter(owner => routing.isReachable(owner))
-    if (reachable.length > 0) return reachable
+    // A server has promised that its writes stay on a server.
+    const awaited = routing.isDurable(routing.self)
+      ? owners.filter(owner => routing.isDurable(owner))
+      : []
+    if (reachable.length > 0) return [...new Set([...reachable, ...awaited])]
   }
   if (
     !routing.isLeaving() ||

@@ -145,6 +145,8 @@ export abstract class CommonPeer implements Routing {
   readonly partBytesMax: number
   /** The simulator lowers it, so that a flood reaches it cheaply. */
   heldSiblingsMax: number = heldSiblingsMax
+  /** Such a peer never joins. It founds a ring, which merges with the rings that it meets. */
+  readonly meetsAtRelays: boolean
   readonly writeCheck: WriteCheck
   readonly witness: Witness
   readonly equivocations: Equivocations
@@ -179,6 +181,7 @@ export abstract class CommonPeer implements Routing {
     this.fixedRows = options.fixedRows ?? []
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
     this.writeCheck = options.writeCheck ?? { judge: undefined }
+    this.meetsAtRelays = options.meetsAtRelays === true
     this.witness = new Witness(this)
     this.equivocations = new Equivocations(this)
     this.gate = new Gate(this, options)

@@ -109,8 +109,6 @@ export class MemberPeer extends CommonPeer {
   /** Set by platforms that serve operators. */
   inspector: Inspector | undefined
   readonly #clientNews: ClientNews = new ClientNews(this)
-  /** Such a peer never joins. It founds a ring, which merges with the rings that it meets. */
-  readonly #meetsAtRelays: boolean
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
@@ -140,7 +138,6 @@ export class MemberPeer extends CommonPeer {
     this.transfer = new Transfer(this, options.settledRing)
     this.lineage = new Lineage(this, options.unreceivedRow)
     this.unshared = new UnsharedWrites(this, options.unsharedRow)
-    this.#meetsAtRelays = options.meetsAtRelays === true
     this.entryPeers = options.entryPeers ?? []
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
@@ -277,13 +274,14 @@ export class MemberPeer extends CommonPeer {
   override membersChanged(peers: readonly PeerId[]): void {
     super.membersChanged(peers)
     this.#clientNews.changed()
+    this.unshared.membersChanged(peers)
     this.settling.check()
   }
 
   protected override peerReachable(peer: PeerId): void {
     super.peerReachable(peer)
     this.sender.reachable(peer)
-    if (isFullReplica(this) || this.lineage.isLacking || this.#meetsAtRelays)
+    if (isFullReplica(this) || this.lineage.isLacking || this.meetsAtRelays)
       this.catchUp.begin(peer)
     this.completion.queryAgain()
   }

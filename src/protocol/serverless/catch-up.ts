@@ -19,6 +19,10 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
   readonly #pending = new Set<PeerId>()
   readonly #timer = new Timer(this.io, () => this.#query())
 
+  get isUnderWay(): boolean {
+    return this.#pending.size > 0
+  }
+
   /** Queries the peer until it has given everything, or is unreachable. */
   begin(peer: PeerId): void {
     this.#pending.add(peer)

@@ -26,6 +26,7 @@ const noPartitions: ReadonlySet<number> = new Set()
 export interface LineageParts {
   readonly io: Io
   readonly routing: Routing
+  readonly meetsAtRelays: boolean
   readonly membership: Pick<Membership, 'knowsMembers' | 'view'>
   readonly transfer: { mayOwe(partition: number): boolean }
 }

@@ -6,12 +6,16 @@ import type { Routing } from '../partition/routing.ts'
 
 interface OrphansParts {
   readonly routing: Routing
+  readonly meetsAtRelays: boolean
   readonly membership: { readonly view: MembershipView }
 }
 
-/** True if the partitions are shared out among tabs alone. */
-export function isServerless({ routing, membership }: OrphansParts): boolean {
-  return !isFullyReplicated(routing.ring()) && !hasStoringServer(membership.view)
+/**
+ * True if the partitions are shared out among tabs. A group that meets at relays stays so when an
+ * always-on copy arrives, because that copy may have missed the owners of any partition.
+ */
+export function isServerless({ routing, membership, meetsAtRelays }: OrphansParts): boolean {
+  return !isFullyReplicated(routing.ring()) && (meetsAtRelays || !hasStoringServer(membership.view))
 }
 
 /** True if evicted tabs may have taken the last replicas of a write with them. */

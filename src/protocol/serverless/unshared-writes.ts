@@ -14,10 +14,12 @@ import { Machine, type Io } from '../machine/io.ts'
 import { unsharedKey } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
 import type { Routing } from '../partition/routing.ts'
+import type { Membership } from '../membership/membership.ts'
 
 export interface UnsharedParts {
   readonly io: Io
   readonly routing: Routing
+  readonly membership: Pick<Membership, 'view'>
 }
 
 /** The own writes that no peer of some kind is known to have. */
@@ -41,12 +43,14 @@ class Backlog {
 export class UnsharedWrites extends Machine<UnsharedParts> {
   readonly #ofMembers: Backlog
   readonly #ofServers: Backlog
+  #hasWritten: boolean
 
   /** `row` is from {@link unsharedKey}: a byte for each bit. An empty row was damaged. */
-  constructor(parts: UnsharedParts, row: Uint8Array = Uint8Array.of(0, 0)) {
+  constructor(parts: UnsharedParts, row: Uint8Array | undefined) {
     super(parts)
-    this.#ofMembers = new Backlog(row[0] !== 0)
-    this.#ofServers = new Backlog(row[1] !== 0)
+    this.#hasWritten = row !== undefined
+    this.#ofMembers = new Backlog(row !== undefined && row[0] !== 0)
+    this.#ofServers = new Backlog(row !== undefined && row[1] !== 0)
   }
 
   get areAllShared(): boolean {
@@ -62,9 +66,10 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
     return { type: 'put', key: unsharedKey, value }
   }
 
-  /** This peer has minted a put of its own. Returns the rows for the batch of that put. */
+  /** This peer stores a put of its own, or an imported copy. Returns the rows for that batch. */
   began(id: number): readonly BatchOperation[] {
     if (!isFullyReplicated(this.parts.routing.ring())) return none
+    this.#hasWritten = true
     for (const backlog of this.#both) backlog.open.add(id)
     return [this.row()]
   }
@@ -77,6 +82,19 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
   ended(id: number): void {
     if (!this.#ofServers.open.has(id)) return
     for (const backlog of this.#both) if (backlog.open.delete(id)) backlog.missed += 1
+  }
+
+  /** A member that leaves deletes its copies, and may have been the only other one with a write. */
+  membersChanged(peers: readonly PeerId[]): void {
+    const { routing, membership } = this.parts
+    const isLeaving = (peer: PeerId): boolean => {
+      const status = membership.view.get(peer)?.status
+      return peer !== routing.self && (status === 'leaving' || status === 'left')
+    }
+    if (!this.#hasWritten || !peers.some(isLeaving)) return
+    for (const peer of peers.filter(isLeaving))
+      for (const backlog of this.#backlogsOf(peer)) backlog.missed += 1
+    spawn(this.io.write([this.row()]))
   }
 
   /**

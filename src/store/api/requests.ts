@@ -180,8 +180,9 @@ export interface RangeResult extends Pick<GetResult, 'from' | 'r' | 'n'> {
   readonly next: Uint8Array | undefined
   /**
    * True when no item is missing between the start of the range and `next`, or its end, as far as
-   * the owners last said. It is false only with `from: 'kept'`, on a device that has just a part of
-   * the range: it has read other items of the list, or only written some.
+   * the owners last said. It is false with `from: 'kept'`, on a device that has just a part of
+   * the range: it has read other items of the list, or only written some. In a ring without servers,
+   * it is also false if the earlier owners of the list are all gone.
    */
   readonly isWhole: boolean
   /** Peers that answered for everything in it. */

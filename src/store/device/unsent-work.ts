@@ -9,6 +9,7 @@ import type { Outbox } from '../outbox/outbox.ts'
 import type { SyncStates } from '../outbox/sync-state.ts'
 import { piecesOf } from './all-parts.ts'
 import type { PartCount } from './tab-parts.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 export interface CountedPeer {
   readonly run: Run
@@ -89,12 +90,7 @@ export class UnsentWork {
     const peers = [own, ...others]
     const refusedKeys = sum(peers, peer => new Set(this.#refusedOf(peer).map(nameOf)).size)
     if (this.#keys > refusedKeys + inDoubt || peers.some(({ outbox }) => !outbox.isDelivered))
-      reasons.push(
-        own.run.connectivity.isReaching
-          ? 'No server has taken the unsent ones yet, although this device is connected: ' +
-              'try again with a longer timeoutMs.'
-          : 'No server can be reached: try again when this device is online.'
-      )
+      reasons.push(adviceFor(own.run))
     return reasons
   }
 
@@ -109,6 +105,15 @@ export class UnsentWork {
       ({ name }) => !this.#keysOfParts.has(name)
     )
   }
+}
+
+function adviceFor({ options, connectivity }: Run): string {
+  if (isFullyReplicated(options))
+    return 'No member has taken over its data: try again when another member is online.'
+  return connectivity.isReaching
+    ? 'No server has taken the unsent ones yet, although this device is connected: ' +
+        'try again with a longer timeoutMs.'
+    : 'No server can be reached: try again when this device is online.'
 }
 
 const nameOf = ({ name }: OutboxEntry): string => name

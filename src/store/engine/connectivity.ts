@@ -353,26 +353,25 @@ export class Connectivity {
   }
 
   /**
-   * For a new and empty peer that is up from its start: resolves when an owner has given it its
-   * copies, when nobody turns out to be online, or after its `timeoutMs`. Its first read would
-   * otherwise be empty.
+   * For a new and empty peer that is up from its start: resolves when the members that are online
+   * have given it their copies, or after its `timeoutMs`. Its first read would otherwise be empty.
    */
   async firstCaughtUp(): Promise<void> {
-    const { ringPeer, options, clock } = this.#parts
+    const { options, clock } = this.#parts
     const untilMs = clock.monotonicMs() + options.timeoutMs
-    const isDecided = (): boolean =>
-      ringPeer.member?.catchUp.hasCompleted === true ||
-      this.#isRefusedByAll() ||
-      !this.#mayMeetOwner()
+    const isOver = (): boolean =>
+      this.#isStopped || this.#isRefusedByAll() || clock.monotonicMs() >= untilMs
     // The network does not report failed dials.
-    while (!this.#isStopped && clock.monotonicMs() < untilMs && !isDecided())
-      await pause(clock, diallingMs.look)
+    while (!isOver() && this.#mayGetCopies()) await pause(clock, diallingMs.look)
   }
 
-  #mayMeetOwner(): boolean {
+  #mayGetCopies(): boolean {
     const { ringPeer, network } = this.#parts
-    if (!ringPeer.membership.knowsMembers)
-      return this.isOnline || this.#hasHope() || network.mayBeIntroduced?.() === true
+    const catchUp = ringPeer.member?.catchUp
+    // The first member to answer may be a newcomer too, who has nothing yet.
+    if (catchUp?.isUnderWay === true || network.mayBeIntroduced?.() === true) return true
+    if (catchUp?.hasCompleted === true) return false
+    if (!ringPeer.membership.knowsMembers) return this.isOnline || this.#hasHope()
     return otherMembers(ringPeer).some(
       peer => ringPeer.isReachable(peer) || network.obstacle?.(peer) === undefined
     )

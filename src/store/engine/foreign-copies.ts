@@ -64,7 +64,7 @@ export async function restoreCopy(
   function* run(call: number): Task {
     for (const grave of yield* ringPeer.graveExchange.ofOwners(key))
       if (isWhole(grave)) record = mergeRecords(record, grave)
-    if (!isDeleted(record)) yield* merge({ ringPeer }, { key, record })
+    if (isDeleted(cached) || !isDeleted(record)) yield* merge({ ringPeer }, { key, record })
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }
   await calls.run(
@@ -78,7 +78,7 @@ function* merge(
   { ringPeer }: Pick<MemberRun, 'ringPeer'>,
   { key, record }: Copy
 ): Task<keyof typeof refusals | undefined> {
-  const { self, hints, operations } = ringPeer
+  const { self, hints, operations, unshared, io } = ringPeer
   const owners = ownersOf(ringPeer, key)
   const targets = owners.filter(
     owner => owner !== self && (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax
@@ -86,9 +86,10 @@ function* merge(
   // One owner is enough: anti-entropy brings the copy to the others.
   if (owners.length > 0 && targets.length === 0 && !owners.includes(self)) return 'ERR_HINTS_FULL'
   let refusal: keyof typeof refusals | undefined
-  return yield* wait<keyof typeof refusals | undefined>(resume =>
+  const id = io.nextId()
+  const result = yield* wait<keyof typeof refusals | undefined>(resume =>
     operations.merge({ peer: self, as: 'relayed' }, key, record, {
-      hints: merged => hints.store(targets, key, merged),
+      hints: merged => [...hints.store(targets, key, merged), ...unshared.began(id)],
       refused: limit => (refusal = limit === 'max-keys' ? 'ERR_MAX_KEYS' : 'ERR_TOO_MANY_SIBLINGS'),
       settled: () => resume(refusal),
       fail: failure =>
@@ -97,6 +98,8 @@ function* merge(
         )
     })
   )
+  unshared.ended(id)
+  return result
 }
 
 /** Keeps the import from running ahead of the reachable owners, as long as they make progress. */

@@ -117,7 +117,9 @@ export class Reads {
     hinted: WholeRecord | undefined
   ): Promise<WholeRecord | undefined> {
     const cached = (await this.#view.find(key))?.confirmed
-    if (cached === undefined || !hasValue(cached) || hasAll(answer, cached)) return hinted
+    if (cached === undefined || hasAll(answer, cached)) return hinted
+    // A cached delete matters only if another member has restored the value that it had deleted.
+    if (!hasValue(cached) && !hasValue(answer)) return hinted
     return this.#restore?.(key, cached) ?? cached
   }
 

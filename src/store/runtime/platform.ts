@@ -23,7 +23,7 @@ export interface JoiningNetwork extends Network {
   obstacle?(target: string): Obstacle | undefined
   /** The relays that are no members. @default none */
   relays?(): readonly RelayStatus[]
-  /** True while a relay has other peers of the cluster, or has yet to answer. @default false */
+  /** True while a relay has more peers than are connected, or has yet to answer. @default false */
   mayBeIntroduced?(): boolean
   /** This peer has a new ticket, so peers that refused it are dialled again at once. */
   redial?(): void

@@ -52,6 +52,15 @@ test.each(['all', 3] as const)(
   }
 )
 
+test('newcomers who arrive together do not take each other for the whole group', async () => {
+  const options = { relays: (await testRelay()).url, timeoutMs: 600_000 }
+  const ada = await friend(options)
+  for (let item = 0; item < 10; item++)
+    await ada.put(['list', `${item}`], undefined, testRandom.bytes(60_000))
+  const keysAtStart = async () => (await friend(options)).status().keys
+  expect(await Promise.all([keysAtStart(), keysAtStart(), keysAtStart()])).toEqual([10, 10, 10])
+})
+
 test('peers that can dial each other leave the circuit', async () => {
   const options = { relays: (await testRelay()).url, listen: ['/ip4/127.0.0.1/tcp/0'] }
   const [ada] = [await friend(options), await friend(options)]

@@ -12,13 +12,13 @@ async function arrive(cluster: Cluster) {
 }
 
 /** Six friends have seen a list, and three of them own it. */
-async function room(seed: number) {
+async function room(seed: number, tombstoneGraceMs = minuteMs) {
   const cluster = await simulateCluster({
     seed,
     peers: 1,
     trace: false,
     evictAfterMs: minuteMs,
-    tombstoneGraceMs: minuteMs,
+    tombstoneGraceMs,
     profile: () => ({ weight: 0, durable: false })
   })
   const ada = await arrive(cluster)
@@ -88,6 +88,18 @@ describe.each([1, 2])('in seed %i', seed => {
     await readers[0].open()
     await cluster.run(minuteMs)
     expect([readers[0].shownIds, newcomer.shownIds]).toEqual([['tent'], ['tent']])
+  })
+
+  test('a cached delete outlives all owners, and beats a cached value', async () => {
+    const { cluster, owners, readers } = await room(seed, 60 * minuteMs)
+    readers[0].close()
+    await owners[0].edit('delete', 'tent')
+    await cluster.run(5000)
+    for (const owner of owners) owner.close()
+    await cluster.run(4 * minuteMs)
+    await readers[0].open()
+    await cluster.run(minuteMs)
+    for (const reader of readers) await expectList(reader, [], false)
   })
 
   test('a cached copy does not bring back what was deleted and reaped', async () => {

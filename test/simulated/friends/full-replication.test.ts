@@ -93,6 +93,44 @@ test('forget keeps an edit that nobody else has, and waits for no absent member'
   expect(await ben.ask(peer => listOf(peer).keys())).toEqual(['map', 'tent'])
 })
 
+test('the last holder of an edit cannot forget it, after the other holder has', async () => {
+  const { cluster, ada, ben, cy } = await trio()
+  await cluster.run(minuteMs)
+  cy.close()
+  await cluster.run(minuteMs)
+  await ada.edit('add', 'map')
+  await cluster.run(1000)
+  await ben.ask(peer => peer.forget())
+  await cluster.run(5000)
+  expect(await ada.group()).toEqual({ online: [], isShared: false })
+  await expect(ada.ask(peer => peer.forget())).rejects.toThrow(/another member is online/)
+  await meet(cluster, cy)
+  expect([cy.shownIds, (await ada.group()).isShared]).toEqual([['map', 'tent'], true])
+})
+
+test('a member who is alone cannot forget, because the others may have forgotten too', async () => {
+  const { cluster, ben } = await trio()
+  await cluster.run(minuteMs)
+  cluster.network.isolate(ben.id)
+  await cluster.run(minuteMs)
+  await expect(ben.ask(peer => peer.forget())).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+  expect(await ben.ask(peer => peer.forget({ force: true }))).toEqual({ givenUp: 1 })
+})
+
+test('an import is not shared until another member has it', async () => {
+  const { cluster, ada, ben } = await trio()
+  cluster.partition(...cluster.peers.map(peer => [peer]))
+  await ada.edit('add', 'map')
+  const backup = await ada.ask(peer => Array.fromAsync(peer.export()))
+  ada.close()
+  await cluster.run(minuteMs)
+  await ben.ask(peer => peer.import(backup))
+  expect((await ben.group()).isShared).toBe(false)
+  cluster.heal()
+  await cluster.run(3000)
+  expect((await ben.group()).isShared).toBe(true)
+})
+
 test('an always-on copy that is away holds nothing in the outbox, and gets it all later', async () => {
   const { cluster, ada } = await trio()
   const copy = new Friend(cluster, { isEntrance: false })
