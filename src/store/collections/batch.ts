@@ -106,8 +106,6 @@ class CollectedBatch {
   readonly #edits: Edit[] = []
   readonly #byName = new Map<string, Edit>()
   readonly #writers: Writer[] = []
-  /** Stands for this batch in the memory of moves, which must not keep its values alive. */
-  readonly #name = {}
   #steps = 0
   #bytes = 0
   /** Of the values that were copied while the application's function ran. */
@@ -198,11 +196,7 @@ class CollectedBatch {
     [id, given, options]: readonly unknown[]
   ): void {
     const entry = entryKey(list, id)
-    const format = formats(
-      id as string,
-      (options as BatchEntryOptions | undefined)?.expiresAt,
-      this.#name
-    )
+    const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
       const writer = this.#parts.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)

@@ -108,8 +108,8 @@ export class Collections {
     { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
     inner: Formats<Value>
   ): Formats<Value> {
-    return (id, expiresAt, batch) => {
-      const plainFormat = inner(id, expiresAt, batch)
+    return (id, expiresAt) => {
+      const plainFormat = inner(id, expiresAt)
       const format = isEncrypted(codec)
         ? codec.wrap(plainFormat, this.#parts, [list, checkedId(id)])
         : plainFormat
@@ -141,11 +141,10 @@ export class Collections {
     const { editor } = this.#parts
     const type = plain(given.of)
     const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
-    const formats = this.#formats(list, given, (id, _expiresAt, batch) => {
+    const formats = this.#formats(list, given, id => {
       const site: Site = {
         list,
         id,
-        batch,
         nowMs: () => editor.nowMs,
         amend: amendment =>
           this.amending.add(JSON.stringify([list, id]), amendment, all =>

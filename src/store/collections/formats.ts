@@ -97,10 +97,9 @@ export interface Sealer {
 
 /**
  * The format of each entry of a list. Encryption binds it to the entry's id. A write adds its
- * option `expiresAt`, for the check. A batch names itself, so that its puts and deletes are known
- * to belong together.
+ * option `expiresAt`, for the check.
  */
-export type Formats<Value> = (id: string, expiresAt?: number, batch?: object) => Format<Value>
+export type Formats<Value> = (id: string, expiresAt?: number) => Format<Value>
 
 export interface Wrapper<Inner> extends Encrypted<Inner> {
   readonly wrap: <Value>(

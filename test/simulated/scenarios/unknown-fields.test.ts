@@ -89,17 +89,23 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
     expect(await after(list, steps)).toEqual(card)
   })
 
-  test('keeps them through a batch that changes most of what it knows', async () => {
+  test('keeps them through a batch that moves the card and then changes it', async () => {
     const changed = { title: 'Tax return', photo: 'copy' }
     const move: Act = peer =>
       peer.batch(batch => {
-        batch.put(his(peer, 'doing'), 'tax', { ...seen, ...changed })
         batch.delete(his(peer, 'backlog'), 'tax')
+        batch.put(his(peer, 'doing'), 'tax', seen)
+        batch.update(his(peer, 'doing'), 'tax', old => old && { ...old, ...changed })
       })
     expect(await after('doing', [move])).toEqual({ ...card, ...changed })
   })
 
-  const other = { ...seen, title: 'Taxi', steps: {} }
+  const other = { ...seen, title: 'Taxi' }
+  const replace: Act = peer =>
+    peer.batch(batch => {
+      batch.put(his(peer, 'doing'), 'tax', other)
+      batch.delete(his(peer, 'backlog'), 'tax')
+    })
   test.each<[string, string, readonly Act[]]>([
     ['an equal card, while the first stays', 'doing', [put]],
     [
@@ -107,9 +113,15 @@ describe.each([false, true])('an old page, with encryption: %s,', isEncrypted =>
       'backlog',
       [remove, peer => his(peer, 'backlog').put('tax', other)]
     ],
+    ['another card in the same batch', 'doing', [replace]],
     ['another card elsewhere', 'doing', [peer => his(peer, 'doing').put('tax', other), remove]]
   ])('gives none to %s', async (_, list, steps) => {
-    expect(await after(list, steps)).toMatchObject({ due: 'some day', tags: [], likes: 0 })
+    expect(await after(list, steps)).toMatchObject({
+      due: 'some day',
+      tags: [],
+      likes: 0,
+      steps: { a: { by: '' } }
+    })
   })
 
   test('puts back what merges with a concurrent edit', async () => {
@@ -129,7 +141,7 @@ test('a card keeps all fields through the trash and a reload', async () => {
   const his = (peer: Peer) => peer.collection('cards', { of: oldCard })
   const hers = (peer: Peer) => peer.collection('cards', { of: newCard })
   const trash = (peer: Peer) =>
-    peer.collection('trash', { of: record({ card: oldCard, by: text() }) })
+    peer.collection('cards', { of: record({ card: oldCard, by: text() }) }).in('trash')
   const { cluster, ben } = await withOldPage(peer => hers(peer).put('tax', card))
   await cluster.ask(ben, async peer => {
     await trash(peer).put('tax', { card: seen, by: 'Ben' })
@@ -142,6 +154,26 @@ test('a card keeps all fields through the trash and a reload', async () => {
   })
   expect((await cluster.ask(ada, peer => hers(peer).get('tax'))).value).toEqual(card)
 })
+
+test.each(['put', 'delete'])(
+  'no hidden field reaches another collection if the %s comes first',
+  async first => {
+    const { cluster, ben } = await withOldPage(peer =>
+      peer.collection('cards', { of: newCard }).put('tax', card)
+    )
+    await cluster.ask(ben, async peer => {
+      const cards = peer.collection('cards', { of: oldCard })
+      const { value = expect.unreachable() } = await cards.get('tax')
+      if (first === 'delete') await cards.delete('tax')
+      await peer.collection('published', { of: oldCard }).put('tax', value)
+      if (first === 'put') await cards.delete('tax')
+    })
+    const { value } = await cluster.ask(ada, peer =>
+      peer.collection('published', { of: newCard }).get('tax')
+    )
+    expect(value).toMatchObject({ ...seen, due: '', tags: [], steps: { a: { by: '' } } })
+  }
+)
 
 const [open, done] = [{ open: { tax: seen } }, { done: { tax: seen } }]
 const neither = { open: {}, done: {} }

@@ -18,8 +18,6 @@ import { edited, trial } from './edit.ts'
 export interface Site {
   readonly list: string
   readonly id: string
-  /** The batch that writes it, if one does. */
-  readonly batch?: object | undefined
   nowMs(): number
   /** Has the entry written again. */
   amend(amendment: Amendment): void

@@ -45,7 +45,8 @@ export interface EntryFields {
 interface Part {
   readonly type: Type
   readonly place: Place
-  readonly batch: object | undefined
+  /** True if it was only created or removed along with a larger value. */
+  readonly isInner?: true
 }
 
 /** A part that has more than this page can read. */
@@ -71,7 +72,7 @@ export class UnknownFields {
   readonly #created = new CreatedParts<NewPart>()
 
   of(site: Site, type: Type, ownVersion: number): EntryFields {
-    const top = (): Part => ({ type, place: topOf(site), batch: site.batch })
+    const top = (): Part => ({ type, place: topOf(site) })
     return {
       note: ({ root, version }, how) => {
         const newer = version > ownVersion ? version : undefined
@@ -106,11 +107,9 @@ export class UnknownFields {
     if (part.type.shape === undefined) return
     const { key, path } = part.place
     const atMs = site.nowMs()
-    const [source] = (this.#sources.get(key) ?? [])
+    const source = (this.#sources.get(key) ?? [])
       .filter(each => each.place.path === path || isRecent(each.removedAtMs, atMs))
-      .filter(each => isSame(each, part, node))
-      .toReversed()
-      .toSorted((a, b) => likeness(b, node) - likeness(a, node))
+      .findLast(each => mayMove(each, part) && isEqual(each, node))
     if (source !== undefined) return void amendments.push(amendmentOf(source, part))
     this.#created.add({ ...part, site, atMs })
     for (const [inner, child] of partsIn(part, node)) this.#noteNew(inner, child, site, amendments)
@@ -122,10 +121,10 @@ export class UnknownFields {
     const targets = this.#created
       .under(part.place.key)
       .filter(
-        ({ type, place, atMs }) =>
-          type.shape === part.type.shape && place.path !== part.place.path && isRecent(atMs, nowMs)
+        each =>
+          each.place.path !== part.place.path && isRecent(each.atMs, nowMs) && mayMove(part, each)
       )
-    // Which of them resemble the source shows only when they are read.
+    // Which of them equal the source shows only when they are read.
     for (const target of targets) target.site.amend(amendmentOf(source, target))
     for (const [inner, child] of partsIn(part, node)) this.#noteRemoved(inner, child, nowMs)
   }
@@ -162,11 +161,11 @@ export class UnknownFields {
 }
 
 /** The fields and keys of a part that are records or maps themselves. */
-function* partsIn(part: Part, node: DotNode): Iterable<readonly [Part, DotNode, name: string]> {
+function* partsIn(part: Part, node: DotNode): Iterable<readonly [Part, DotNode]> {
   for (const [name, child] of node.children) {
     const type = part.type.typeAt?.(name)
     if (type?.shape !== undefined)
-      yield [{ ...part, type, place: below(part.place, name, child) }, child, name]
+      yield [{ type, place: below(part.place, name, child), isInner: true }, child]
   }
 }
 
@@ -196,39 +195,32 @@ function hasUnknown(type: Type, node: DotNode): boolean {
 }
 
 /**
- * An id alone does not say that two values are the same: a back end may delete Ada's "profile" and
- * create Ben's. So outside a batch, half of what is set in either must be equal.
+ * Another collection has other readers, and a program may have left a field out for that reason.
+ * And an equal part of two different values proves nothing: Cara's booking and Dan's may both have
+ * `contact: { by: 'phone' }`, with a number that this page cannot see.
  */
-function isSame(source: Source, target: Part, node: DotNode): boolean {
-  const isOneBatch = source.batch !== undefined && source.batch === target.batch
-  return source.type.shape === target.type.shape && (isOneBatch || likeness(source, node) >= 0.5)
+function mayMove(from: Part, to: Part): boolean {
+  const collectionOf = ({ place }: Part): string | undefined => place.list.split(':')[0]
+  const isOfOtherValue = from.isInner && (to.isInner ?? from.place.path === to.place.path)
+  return (
+    from.type.shape === to.type.shape &&
+    collectionOf(from) === collectionOf(to) &&
+    isOfOtherValue !== true
+  )
 }
 
-function likeness({ type, node: old }: Source, node: DotNode): number {
-  let [set, equal] = [0, 0]
-  for (const name of new Set([...old.children.keys(), ...node.children.keys()])) {
-    const inner = type.typeAt?.(name)
-    if (inner === undefined) continue
-    const [was, is] = [inner.read(childOf(old, name)), inner.read(childOf(node, name))]
-    const isEqual = isSameJson(was, is)
-    if (isEqual && isSameJson(was, inner.read(emptyNode))) continue
-    set += 1
-    equal += Number(isEqual)
-  }
-  return set === 0 ? 1 : equal / set
+/** An id alone does not say that two values are the same: "table 7" has one guest after another. */
+function isEqual({ type, node: old }: Source, node: DotNode): boolean {
+  return isSameJson(type.read(old), type.read(node))
 }
 
-function amendmentOf(source: Source, target: Part): Amendment {
-  const { place } = target
-  const collectionOf = ({ list }: Place): string | undefined => list.split(':')[0]
-  // Otherwise a new page would upgrade the entry a second time. Each collection has its own numbers.
-  const keepsVersion =
-    place.names.length === 0 && collectionOf(place) === collectionOf(source.place)
+function amendmentOf(source: Source, { place }: Part): Amendment {
   return {
     place,
-    version: keepsVersion ? source.version : undefined,
+    // Otherwise a new page would upgrade the entry a second time.
+    version: place.names.length === 0 ? source.version : undefined,
     change: (node, edit, carried) =>
-      isSame(source, target, node)
+      isEqual(source, node)
         ? completed(source.type, node, {
             old: source.node,
             from: source.place,
