@@ -7,12 +7,12 @@
  * running peer reads. What others have written meanwhile is merged with the result, like any
  * concurrent write.
  *
- * An *early* update is one of a data type that is on the screen and not fit, as just after a start.
+ * An *early* update is one of a value that is on the screen and not fit, as just after a start.
  * It is made at once too, because a text field that waits loses the letters that are typed
  * meanwhile. But it is sent only when the owners have answered, and is made again to their value if
  * it would undo a change. Only then does the application's function run twice.
  */
-import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { withoutValue, type RequestId } from '../../core/identifiers.ts'
 import { folded, retryIdOf } from '../../core/request-names.ts'
@@ -34,7 +34,7 @@ import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
 import type { Clearings } from './clearing.ts'
-import { isAtOwners, type Format } from './formats.ts'
+import { isAtOwners, unseenIn, type Format } from './formats.ts'
 import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -143,7 +143,7 @@ export class Editor {
         made = make(base, true)
         edit.previous = previous
       }
-    const basis = mayBeMade ? this.#basisOf(edit, shown, format, change.isPut) : 'read'
+    const basis = mayBeMade ? this.#basisOf(edit, shown, change.isPut) : 'read'
     if (shown !== undefined && basis !== 'read') {
       made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
       edit.previous = shown.edit
@@ -378,19 +378,14 @@ export class Editor {
   }
 
   /** What an edit is made to. It also notes in the edit whether that may be an old value. */
-  #basisOf(
-    edit: PendingEdit,
-    shown: ShownEntry | undefined,
-    { overwrites }: Format<unknown>,
-    isPut: boolean
-  ): Basis {
+  #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isPut: boolean): Basis {
     if (shown === undefined) return 'read'
     if (this.#isFit(edit, shown, !isPut)) {
       edit.isEarly = shown.edit?.isEarly === true
       return 'fit'
     }
     const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isOverdue(shown)
-    edit.isEarly = isTypedInto && !isPut && overwrites !== undefined
+    edit.isEarly = isTypedInto && !isPut
     return edit.isEarly ? 'early' : 'read'
   }
 
@@ -475,7 +470,7 @@ function mustBeRemade(
   if (previous?.isRemade === true) return true
   // That a kept copy is missing says nothing of the entry.
   const isUnknown = isKept === true && theirs.length === 0
-  return isEarly && !isUnknown && format.overwrites?.(base, [own], theirs) === true
+  return isEarly && !isUnknown && format.overwrites(base, [own], theirs)
 }
 
 function shownEdit(
@@ -488,13 +483,6 @@ function shownEdit(
     base: base.map(sibling => sibling.value),
     expiresAtMs: expiresAtMs ?? keptExpiryMs(base)
   }
-}
-
-/** The siblings with a value that `base` lacks. */
-function unseenIn(siblings: Siblings, base: Siblings): Siblings {
-  const isSeen = (value: Uint8Array): boolean =>
-    base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
-  return siblings.filter(({ value }) => value !== undefined && !isSeen(value))
 }
 
 /**

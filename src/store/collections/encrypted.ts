@@ -133,10 +133,8 @@ function encryptedFormat<Value>(
         : sealed(bytes)
     },
     noteDelete: format.noteDelete && (siblings => format.noteDelete?.(openable(siblings).readable)),
-    overwrites:
-      format.overwrites &&
-      ((base, own, theirs) =>
-        format.overwrites?.(base.map(opened), own.map(opened), theirs.map(opened)) === true),
+    overwrites: (base, own, theirs) =>
+      format.overwrites(base.map(opened), own.map(opened), theirs.map(opened)),
     merge: siblings => {
       const merged = format.merge(siblings.map(opened))
       return merged && sealed(merged)

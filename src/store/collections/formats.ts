@@ -2,7 +2,7 @@
  * The two ways from siblings to one value and back: a data type, or the application's codec and
  * merge.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
+import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import { withoutValue, type Actor, type RequestId } from '../../core/identifiers.ts'
 import type {
@@ -74,10 +74,10 @@ export interface Format<Value> {
    */
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /**
-   * Only for a data type. True if the edit that has made `own` of `base` would undo a change that
-   * `theirs` have, were it merged with them.
+   * True if the edit that has made `own` of `base` would undo a change that `theirs` have,
+   * were it merged with them.
    */
-  readonly overwrites?: ((base: Siblings, own: Siblings, theirs: Siblings) => boolean) | undefined
+  overwrites(base: Siblings, own: Siblings, theirs: Siblings): boolean
   /**
    * True for a data type. A codec may give a sibling's own bytes too, after the application has
    * changed them in place.
@@ -276,6 +276,13 @@ export function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
   return requestId !== '' && !isProvisional({ actor: dot as Actor })
 }
 
+/** The siblings with a value that `base` lacks. */
+export function unseenIn(siblings: Siblings, base: Siblings): Siblings {
+  const isSeen = (value: Uint8Array): boolean =>
+    base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
+  return siblings.filter(({ value }) => value !== undefined && !isSeen(value))
+}
+
 /** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
 export function jsonCopy<Value>(value: Value): Value {
   const codec = json<unknown>()
@@ -319,6 +326,10 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
       if (error !== undefined) throw error
       return value === undefined ? undefined : ownBytes(codec.encode(value))
     },
+    // A codec's value is one piece, so any write or delete since `base` may be undone.
+    overwrites: (base, _own, theirs) =>
+      unseenIn(theirs, base).length > 0 ||
+      (read(theirs).value === undefined && read(base).value !== undefined),
     contains: () => false
   }
 }

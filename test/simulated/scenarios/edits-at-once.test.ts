@@ -221,10 +221,10 @@ describe('an update at a start, of a kept value that Ada has changed meanwhile,'
       })
     })
 
-    test('builds on her value of a field', async () => {
+    test('replaces her text in a field, and builds on it in a value of one piece', async () => {
       const { trips, end } = await started(kind, { ...rome, hotel: 'Bellavista' })
       const starred = trips.update('rome', old => old && { ...old, hotel: `${old.hotel} *` })
-      expect((await end(starred))?.hotel).toBe('Bellavista *')
+      expect((await end(starred))?.hotel).toBe(kind === 'codec' ? 'Bellavista *' : 'Aurora *')
     })
 
     test('waits for her value in a batch too', async () => {
@@ -243,10 +243,13 @@ describe('an update at a start, of a kept value that Ada has changed meanwhile,'
   })
 
   test('does not win over a later put when it is made again', async () => {
-    const { peer, end } = await started('plain', { ...rome, hotel: 'Bellavista' })
+    const { peer, end } = await started('plain', { ...rome, stops: {} })
     const trips = kinds.plain(peer)
     const calls = [
-      trips.update('rome', old => old && { ...old, hotel: 'Corso' }),
+      trips.update(
+        'rome',
+        old => old && { ...old, hotel: 'Corso', stops: { forum: { note: 'Hot' } } }
+      ),
       trips.put('rome', { ...rome, hotel: 'Diana' }),
       trips.update('rome', visit)
     ]
