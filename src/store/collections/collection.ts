@@ -43,7 +43,8 @@ import {
   withheldContext,
   type ReadParts
 } from './collection-reads.ts'
-import { AlreadyStored, type Editor, type Expected } from './editor.ts'
+import type { Editor, Expected } from './editor.ts'
+import { AlreadyStored } from './entry-write.ts'
 import {
   codecFormat,
   dataTypeFormat,

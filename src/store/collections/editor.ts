@@ -14,8 +14,8 @@
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { withoutValue, type RequestId } from '../../core/identifiers.ts'
-import { folded, retryIdOf } from '../../core/request-names.ts'
+import type { RequestId } from '../../core/identifiers.ts'
+import { retryIdOf } from '../../core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../api/requests.ts'
@@ -27,48 +27,24 @@ import {
 } from '../input/options.ts'
 import { hasValue, PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
 import type { Patience } from '../requests/edit-basis.ts'
-import type { PlannedWrite, ShownEdit, UpdateRound } from '../requests/update.ts'
+import type { ShownEdit } from '../requests/update.ts'
 import { textOf } from '../../support/text.ts'
-import { within } from '../runtime/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
 import { Actors, type Writer } from './data-types/actors.ts'
 import type { Clearings } from './clearing.ts'
-import { isAtOwners, unseenIn, type Format } from './formats.ts'
-import { leavingOut, renderedAmong } from '../mirror/rendered-subject.ts'
+import { EntryWrite, type Basis, type OwnSibling, type ValueChange } from './entry-write.ts'
+import type { Format } from './formats.ts'
+import { renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
-/** An edit is made to a fit value on the screen, to another one there, or to what is read. */
-type Basis = 'fit' | 'early' | 'read'
 type Key = string | readonly [list: string, id: string]
-
-export interface ValueChange<Value> {
-  /** A put needs no earlier value, so it takes a key that is not known yet as absent. */
-  readonly isPut: boolean
-  /** True for a change that must reach the disk at once, and so waits for no owner. */
-  readonly isUrgent?: boolean
-  /** Makes the new value. It may throw, which ends the edit. */
-  valueAfter(siblings: Siblings): Value
-}
 
 /** What a plain put or delete is expected to leave of an entry. */
 export interface Expected {
   /** The siblings that stay, of those that are shown. */
   staying(shown: Siblings): Siblings
   readonly value?: Uint8Array
-}
-
-/**
- * Ends an update whose value the owners have already. Written again, it would win over a concurrent
- * delete.
- */
-export class AlreadyStored extends Error {
-  readonly sibling: SiblingInfo
-
-  constructor(sibling: SiblingInfo) {
-    super()
-    this.sibling = sibling
-  }
 }
 
 /** An expiry that is further away than this comes after the end of its call. */
@@ -100,137 +76,35 @@ export class Editor {
   ): Promise<PutResult> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
-    const name = request.requestId && withoutValue(folded(request.requestId))
-    // A put may be made several times: for the screen, as a draft, and for the owners. It is one
-    // edit, so it has one writer.
-    let writer: Writer | undefined
-    const bytesAfter = (siblings: Siblings, isKept?: boolean): Uint8Array =>
-      format.write(
-        siblings,
-        change.valueAfter(siblings),
-        (writer ??= this.writer(key, change.isPut, name)),
-        isKept
-      )
-    const make = (base: Siblings, isKept: boolean | undefined, beside: Siblings = []): Made => {
-      const bytes = bytesAfter(base, isKept)
-      const same = format.statesChanges && base.find(({ value }) => value === bytes)
-      // A new expiry, or a `w` of its own, is a reason to write.
-      if (
-        same &&
-        base.every(isAtOwners) &&
-        request.expiresAtMs === undefined &&
-        !request.named.includes('w')
-      )
-        throw new AlreadyStored(same)
-      const own = {
-        ...this.sibling(bytes, base),
-        expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
-      }
-      edit.setResult(this.#leftMs(request) > 0 ? [...unseenIn(beside, base), own] : [], true)
-      return { base, own }
-    }
     const mayBeMade = !request.named.includes('r')
     const shown = this.#shown(edit, request, mayBeMade && !change.isPut)
-    let made: Made | undefined
-    let onScreen: Uint8Array | undefined
-    let draftBase: Siblings | undefined
-    // Ann adds a task, and types its title while the put still waits for the owners.
-    if (change.isPut && mayBeMade)
-      edit.makeNow = (previous, stored) => {
-        const base = draftBase ?? previous?.item?.siblings ?? stored
-        // Made to nothing, the put would not replace a value that is about to be loaded.
-        if (base === undefined) return
-        made = make(base, true)
-        edit.previous = previous
-      }
     const basis = mayBeMade ? this.#basisOf(edit, shown, change.isPut) : 'read'
-    if (shown !== undefined && basis !== 'read') {
-      made = preparing(this.#link, edit.key, () => make(shown.siblings, shown.isKept))
-      edit.previous = shown.edit
-      onScreen = made.own.value
-    } else if (shown !== undefined && change.isPut) {
-      try {
-        // The put is shown now. Its bytes will be made again, of the state that the running peer
-        // reads.
-        onScreen = bytesAfter(shown.siblings)
-        edit.setResult([this.sibling(onScreen, shown.siblings)], false)
-      } catch {
-        // What is shown may be stale. If the fault is real, the second attempt reports it.
-      }
-    }
-
-    let rounds = 0
-    const draftAfter = (siblings: Siblings): Uint8Array | undefined => {
-      if (made !== undefined) return this.#withUnseen(format, made, siblings)
-      const value = bytesAfter((draftBase = siblings))
-      // Ann adds a note in a form, and opens the list while the owners are slow to answer.
-      const isUnshown = shown === undefined && name === undefined && rounds === 0
-      if (isUnshown && this.#leftMs(request) > 0) {
-        edit.setResult([this.sibling(value, siblings)], false)
-        this.#edits.show(edit)
-      }
-      return value
-    }
-    // The running peer calls `back` when it has read the key, to get the value to write. Each
-    // such call is a *round*. A put may have one for its draft first, and later rounds only merge.
-    const back = async ({
-      siblings,
-      plan,
-      isDraft,
-      isKept,
-      standIn
-    }: UpdateRound): Promise<PlannedWrite> => {
-      // The value has an earlier attempt, which may not have reached its quorum. So it is written
-      // again as it is.
-      if (name !== undefined && writer === undefined && format.contains(siblings, name))
-        return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
-      if (isDraft === true) return { ...plan, value: draftAfter(siblings) }
-      // After a concurrent write the result is among the siblings of the next round, so those are
-      // only merged.
-      if (rounds++ > 0) return { ...plan, value: format.merge(siblings) }
-      // The edit before this one may have failed just now, and the news may still be on its way.
-      if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
-        await within(this.#link.clock, 0, done => (edit.onFailure = done))
-      if (edit.failure !== undefined) throw edit.failure
-      // Ben has deleted "3 milk", which Ann's copy still has. She adds "1 milk" to rendered rows,
-      // and a merge would make that 4. So her write neither contains that copy nor supersedes it.
-      const stale = siblings.filter(
-        each => made && shown?.isStale?.(each) && !made.base.some(({ dot }) => dot === each.dot)
-      )
-      const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
-      if (made !== undefined && mustBeRemade(edit, format, made, others, isKept)) {
-        edit.isRemade = true
-        made = undefined
-      }
-      // A page that is being left edits a copy that it was offered earlier. What has reached the
-      // screen since then stays there.
-      const beside = standIn && this.#edits.shown(edit.key)?.siblings
-      const value = this.#withUnseen(format, made ?? make(others, isKept, beside), others)
-      edit.setRequest(plan.requestId)
-      if (made === undefined) this.#edits.show(edit)
-      // Others may have written or deleted since the change saw the value. The result lasts as long
-      // as concurrent values would, also if this edit names an earlier time.
-      const expiresAtMs =
-        made === undefined
-          ? plan.expiresAtMs
-          : keptExpiryMs([
-              ...(request.expiresAtMs === undefined ? others : unseenIn(others, made.base)),
-              made.own
-            ])
-      const seen = leavingOut(plan.seen, stale)
-      return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs }
-    }
+    const write = new EntryWrite({
+      link: this.#link,
+      edits: this.#edits,
+      edit,
+      request,
+      format,
+      change,
+      shown,
+      newWriter: name => this.writer(key, change.isPut, name),
+      sibling: (value, beside) => this.sibling(value, beside),
+      isExpired: () => this.#leftMs(request) <= 0
+    })
+    // Ann adds a task, and types its title while the put still waits for the owners.
+    if (change.isPut && mayBeMade) edit.makeNow = write.makeNow
+    const onScreen = write.makeToScreen(basis)
     // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
     // not replace that one, and could even lose to it.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
       : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
     const patience = patienceOf(change, basis, asShown)
-    const rendered = renderedAmong(made?.base ?? [])
+    const rendered = renderedAmong(write.base)
     const call = async (): Promise<PutResult> => {
       const written = await this.#link.call(
         'update',
-        { signal: request.signal, back },
+        { signal: request.signal, back: write.answer },
         edit.key,
         patience,
         rendered.length === 0 ? request : { ...request, rendered },
@@ -242,7 +116,7 @@ export class Editor {
       return written
     }
     const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
-    writer?.noteSuccess()
+    write.noteSuccess()
     return result
   }
 
@@ -408,24 +282,10 @@ export class Editor {
   }
 
   /**
-   * The write supersedes all of `siblings`, so it must contain those that the change did not see.
-   */
-  #withUnseen(
-    format: Format<unknown>,
-    { base, own }: Made,
-    siblings: Siblings
-  ): Uint8Array | undefined {
-    const unseen = siblings === base ? [] : unseenIn(siblings, base)
-    return unseen.length === 0
-      ? own.value
-      : format.merge([...unseen, this.sibling(own.value, unseen)])
-  }
-
-  /**
    * A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside
    * it.
    */
-  sibling(value: Uint8Array, beside: Siblings): Made['own'] {
+  sibling(value: Uint8Array, beside: Siblings): OwnSibling {
     const { peerId, replicaId, clock } = this.#link
     const time = hybridTime(
       clock.wallMs(),
@@ -459,20 +319,6 @@ function patienceOf(
   return isPut ? 'if-known' : 'always'
 }
 
-/** True if an early update would undo what others have done, or an edit contains one that would have. */
-function mustBeRemade(
-  { previous, isEarly }: PendingEdit,
-  format: Format<unknown>,
-  { base, own }: Made,
-  theirs: Siblings,
-  isKept: boolean | undefined
-): boolean {
-  if (previous?.isRemade === true) return true
-  // That a kept copy is missing says nothing of the entry.
-  const isUnknown = isKept === true && theirs.length === 0
-  return isEarly && !isUnknown && format.overwrites(base, [own], theirs)
-}
-
 function shownEdit(
   value: Uint8Array,
   base: Siblings,
@@ -483,12 +329,4 @@ function shownEdit(
     base: base.map(sibling => sibling.value),
     expiresAtMs: expiresAtMs ?? keptExpiryMs(base)
   }
-}
-
-/**
- * The result of the application's change (`own`), and the siblings that it was made to (`base`).
- */
-interface Made {
-  readonly base: Siblings
-  readonly own: SiblingInfo & { readonly value: Uint8Array }
 }

@@ -59,7 +59,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'early-update-is-never-remade',
     breaks: 'an update at a start brings back an entry that was deleted yesterday',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: '!isUnknown && format.overwrites',
     replace: 'isUnknown && format.overwrites',
     day: true,

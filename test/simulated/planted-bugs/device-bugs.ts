@@ -83,7 +83,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-nothing',
     breaks: 'an edit does not see the value on the screen',
-    file: editor,
+    file: 'store/collections/entry-write.ts',
     find: 'make(shown.siblings',
     replace: 'make([]',
     check: 'OLD-BASE'
@@ -108,7 +108,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'named-expiry-cuts-merged-value',
     breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',
-    file: editor,
+    file: 'store/collections/entry-write.ts',
     find: 'others : unseenIn(others, made.base)',
     replace: 'others : unseenIn(others, others)',
     foundBy: 'simulated/scenarios/merged-expiries.test.ts'
@@ -124,7 +124,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'offer-hides-newer-value',
     breaks: 'an update of a page that is being left takes a newer value off the screen',
-    file: editor,
+    file: 'store/collections/entry-write.ts',
     find: 'unseenIn(beside, base)',
     replace: 'unseenIn(beside, beside)',
     foundBy: 'simulated/scenarios/leaving-page.test.ts'

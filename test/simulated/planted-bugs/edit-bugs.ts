@@ -48,7 +48,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: 'unseen.length ===',
     replace: 'unseen.length >=',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
@@ -56,7 +56,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-outlives-its-base',
     breaks: 'an edit that has failed counts as a part of the next',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: 'if (edit.failure !== undefined) throw edit.failure',
     replace: '',
     foundBy: 'nodejs/store/live.test.ts'
@@ -104,7 +104,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'repeat-made-to-its-attempt',
     breaks: 'an update is made again to a value that has it',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: '&& format.contains(siblings, name))',
     replace: '&& format.contains([], name))',
     foundBy: requestIds

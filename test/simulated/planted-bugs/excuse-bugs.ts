@@ -143,9 +143,9 @@ const ofTabs: readonly PlantedBug[] = [
     beside: excuses.blindPut,
     name: 'put-leaves-a-conflict',
     breaks: 'the value that any put has hidden comes back beside it',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, change.isPut ? siblings : stale)',
+    replace: 'leavingOut(plan.seen, this.#parts.change.isPut ? siblings : stale)',
     check: 'UNDELETED'
   },
   {

@@ -28,7 +28,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'rendered-edit-replaces-copy',
     breaks: 'an edit of rendered rows erases a write that the back end had missed',
-    file: 'store/collections/editor.ts',
+    file: 'store/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
     replace: 'leavingOut(plan.seen, [])',
     foundBy: rendered
