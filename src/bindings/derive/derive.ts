@@ -3,17 +3,15 @@ import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { realSurroundings } from '../../support/surroundings.ts'
 import { Deriver } from './deriver.ts'
+import { takeOver } from './takeover.ts'
 import type { Derivation, DeriveOptions } from './types.ts'
-
-/** By peer, and by the lists that each writes. Bundles may have copies of this file. */
-const runningKey = Symbol.for('dynamesh.derivations')
-type Running = WeakMap<Peer, Map<string, Derivation>>
 
 /**
  * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
  * stopped or the peer is. Several back ends may run the same derivation. Each holds all sources and
  * all rows in memory, and reads them at its start. A further call with the same peer, `into` and
- * `intoGroups` ends the earlier one, as when a module is reloaded.
+ * `intoGroups` takes those lists over, as when a module is reloaded. If you stop it, the earlier
+ * derivation goes on.
  *
  * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
  */
@@ -41,28 +39,14 @@ export function derive<Source, Value, Group = undefined>(
   reader.finish()
   need(options.from.list !== options.into.list, 'into must be another collection than from')
   reader.finish()
-  const derivation = new Deriver(
-    realSurroundings,
-    peer,
-    { ...options },
-    onError as typeof printDeriveError
-  )
-  const { into, intoGroups = [''] } = options
+  const own = { ...options }
+  const start = (): Derivation =>
+    new Deriver(realSurroundings, peer, own, onError as typeof printDeriveError)
+  const { from, fromGroups, into, intoGroups = [''], rows } = own
   const groups: unknown =
     'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()
-  if (groups !== undefined) replace(peer, JSON.stringify([into.list, groups]), derivation)
-  return derivation
-}
-
-/** Two versions of `rows` would overwrite each other for ever. */
-function replace(peer: Peer, lists: string, derivation: Derivation): void {
-  const running = ((globalThis as { [runningKey]?: Running })[runningKey] ??= new WeakMap<
-    Peer,
-    Map<string, Derivation>
-  >())
-  const ofPeer = running.get(peer) ?? new Map<string, Derivation>()
-  void ofPeer.get(lists)?.stop()
-  running.set(peer, ofPeer.set(lists, derivation))
+  if (groups === undefined) return start()
+  return takeOver(peer, JSON.stringify([into.list, groups]), [rows, from.list, fromGroups], start)
 }
 
 export function printDeriveError(error: unknown): void {

@@ -206,6 +206,30 @@ test('without groups a row has the id of its source, and a second start writes n
   expect([writes, (await into.get('42')).value]).toEqual([[true, false], 42])
 })
 
+test.each(['the same', 'other'])(
+  'a derivation goes on when a second one with %s rows is stopped',
+  async kind => {
+    const { server } = testing
+    const from = server.collection('words', { of: text() })
+    const into = server.collection('copies', { of: text() })
+    const rows = (value: string) => [{ value }]
+    await from.put('1', 'tea')
+    const first = derive(server, { from, into, rows })
+    const second = derive(server, {
+      from,
+      into,
+      rows: kind === 'other' ? () => [{ value: 'new' }] : rows
+    })
+    await (kind === 'other' ? second : first).settled()
+    expect((await into.get('1')).value).toBe(kind === 'other' ? 'new' : 'tea')
+    await second.stop()
+    await from.put('2', 'jam')
+    const values = async () => (await into.entries()).entries.map(({ value }) => value)
+    await expect.poll(values, patient).toEqual(['tea', 'jam'])
+    await first.settled()
+  }
+)
+
 test('wrong options fail the call', () => {
   const words = testing.server.collection('words', { of: text() })
   const call = (options: object) => () => derive(testing.server, options as never)
