@@ -35,9 +35,9 @@ export interface SessionHandlerOptions<Extra = void> extends Pick<
   /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
   readonly lifetimeMs?: number | undefined
   /**
-   * How many devices of one user may get tickets within three of those lifetimes, up to 1,000. Raise
+   * How many devices of one user may get tickets within three of those lifetimes, up to 1,000. Set
    * it if many tills or screens share an account.
-   * @default 100
+   * @default 1,000, but no further one while 100 are connected to this app server
    */
   readonly devicesMax?: number | undefined
 }
@@ -83,13 +83,14 @@ export function sessionHandlerOn<Extra>(
   const names = [...shared, 'peer', 'key', 'lifetimeMs', 'devicesMax']
   const reader = new OptionReader('sessionHandler options', options, names)
   const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
-  const devicesMax = reader.integer('devicesMax', devicesOfUser.default, 1, devicesOfUser.most)
+  const devicesMax = reader.integer('devicesMax', undefined, 1, devicesOfUser.most)
   if (reader.parts('peer', ['expireTickets']) === undefined)
     reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
   reader.finish()
   const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
   const { peer, key } = options
-  const [authority, devices] = [authorityOf(key), new TicketedDevices(peer, lifetimeMs, devicesMax)]
+  const authority = authorityOf(key)
+  const devices = new TicketedDevices(peer, lifetimeMs, devicesMax, id => connectedUser?.(peer, id))
 
   let isErased: ((user: string) => Promise<boolean>) | undefined
 
@@ -121,9 +122,6 @@ export function sessionHandlerOn<Extra>(
       const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
       // Signing comes first, so that what is no peer id is never noted.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })
-      // The ticket would be of no use without her key, but each `renew` of this user would end hers.
-      if ((connectedUser?.(peer, peerId) ?? user) !== user)
-        throw new Refusal(403, 'ERR_FORBIDDEN', 'This device is connected as another user.')
       const allowedMs = await devices.add(user, peerId)
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // A `renew` of a moment ago has missed this ticket, whose grants were read before it.

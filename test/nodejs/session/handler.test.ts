@@ -1,5 +1,6 @@
 /** The handler of a session, with a real server and real devices. */
 import { expect, onTestFinished, test } from 'vitest'
+import { TicketedDevices } from '../../../src/bindings/session/ticketed-devices.ts'
 import {
   authorityOf,
   createKey,
@@ -37,13 +38,16 @@ async function site(ofServer: object = {}) {
     const handle = sessionHandler({ peer, key, path: '/api/mesh', login, onError, ...options })
     const ask = (route: string, init?: RequestInit) =>
       handle(new Request(`http://app.test/api/mesh${route}`, init))
-    const device = (user: string) =>
+    const device = (user: string | (() => string)) =>
       start({
         durable: false,
         join: peer.status().addresses,
         ticket: async ({ peerId }: Peer) =>
-          ((await (await ask(`/tickets/${peerId}`, post(user))).json()) as { ticket: string })
-            .ticket
+          (
+            (await (
+              await ask(`/tickets/${peerId}`, post(typeof user === 'string' ? user : user()))
+            ).json()) as { ticket: string }
+          ).ticket
       })
     return { handle, ask, device }
   }
@@ -123,15 +127,35 @@ const byHeader = ({ headers }: Request) => ({
   grants: board
 })
 
-test('no user gets a ticket for the connected device of another, and naming an id takes nothing', async () => {
-  const { ask, device } = (await site()).handlerWith(byHeader)
-  const statusOf = async (peerId: string, user: string) =>
-    (await ask(`/tickets/${peerId}`, post(user))).status
-  const ada = await device('ada')
-  await ada.put('board', null, 'card')
-  expect([await statusOf(ada.peerId, 'ben'), await statusOf(ada.peerId, 'ada')]).toEqual([403, 200])
-  const away = authorityOf(createKey())
-  expect([await statusOf(away, 'ben'), await statusOf(away, 'ada')]).toEqual([200, 200])
+test('a connected device changes its user, and a ticket for its id takes nothing from it', async () => {
+  const { ask, device } = (await site()).handlerWith(request => {
+    const { user } = byHeader(request)
+    return { user, grants: [{ prefix: user, read: true, write: true }] }
+  })
+  let cashier = 'ada'
+  const till = await device(() => cashier)
+  await till.put('ada', null, 'tea')
+  expect((await ask(`/tickets/${till.peerId}`, post('ben'))).status).toBe(200)
+  await till.put('ada', null, 'jam')
+  cashier = 'ben'
+  await till.renewTicket()
+  await till.put('ben', null, 'milk')
+  expect(await errorOf(() => till.get('ada'))).toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('a shared login takes a further visitor, unless 100 are still connected', async () => {
+  const { peer } = await site()
+  const connected = new Map<string, string>()
+  const devices = new TicketedDevices(peer, 3_600_000, undefined, id => connected.get(id))
+  for (let count = 0; count < 100; count++) {
+    await devices.add('visitor', `device${count}`)
+    connected.set(`device${count}`, 'visitor')
+  }
+  await expect(devices.add('visitor', 'late')).rejects.toThrow(
+    '100 devices of this user are connected'
+  )
+  connected.delete('device0')
+  expect(await devices.add('visitor', 'late')).toBe(3_600_000)
 })
 
 test.each([
