@@ -44,9 +44,9 @@ export class Login {
       throw error
     }
     const remembered = memory.read()
-    // Another tab's `logOut` may have overtaken this answer, which can set a rolling cookie again.
-    const due = remembered.login === 'signed out' ? before : remembered
-    if (due.login === 'signing out' && due.user === account?.user) {
+    if (remembered.login === 'signed out' && isSigningOut(before, account))
+      return (await this.#endRevivedLogin(before)) ? undefined : this.account()
+    if (isSigningOut(remembered, account)) {
       await this.#endLogin(true)
       return undefined
     }
@@ -112,8 +112,22 @@ export class Login {
    * asked first, because others leave the page, which ends all requests.
    */
   async logOut(): Promise<void> {
+    const before = this.memory.read()
     const [asked] = await Promise.allSettled([this.server.account(answerMs.needed)])
-    await this.#endLogin(asked.status === 'fulfilled')
+    const isReached = asked.status === 'fulfilled'
+    if (this.memory.read().login === 'signing out') await this.#endLogin(isReached)
+    else if (isReached && isSigningOut(before, asked.value)) await this.#endRevivedLogin(before)
+  }
+
+  /**
+   * Another `logOut` has overtaken an answer that names Ada, which can set her rolling cookie again.
+   * But Ben may have logged in since, so only a new answer tells. True if it was still her login.
+   */
+  async #endRevivedLogin(before: Remembered): Promise<boolean> {
+    const account = await this.server.account(answerMs.needed)
+    const isRevived = isSigningOut(before, account) && this.memory.read().login === 'signed out'
+    if (isRevived) await this.#endLogin(true)
+    return isRevived
   }
 
   async #check(user: string): Promise<void> {
@@ -136,6 +150,10 @@ export class Login {
     if (this.memory.isActive(user))
       this.memory.write(next === undefined ? { login: 'ended' } : { login: 'active', ...next })
   }
+}
+
+function isSigningOut(remembered: Remembered, account: Account | undefined): boolean {
+  return remembered.login === 'signing out' && remembered.user === account?.user
 }
 
 function userOf(remembered: Remembered): string | undefined {

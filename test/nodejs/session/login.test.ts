@@ -136,6 +136,27 @@ test('an answer that brings a rolling cookie back is followed by another logOut'
   expect([(await otherTab)?.user, state.user]).toEqual([undefined, ''])
 })
 
+test.each(['the sign-out', 'another tab'])(
+  "a late answer to %s does not end the next user's login",
+  async late => {
+    const { state, open, logOut, delayNextAnswer } = await browser()
+    const session = await open(logOut)
+    const ofSignOut = delayNextAnswer()
+    const signingOut = { ...ofSignOut, done: session?.signOut() }
+    await signingOut.made
+    const otherTab = { ...delayNextAnswer(), done: open(logOut) }
+    await otherTab.made
+    const [first, second] = late === 'another tab' ? [signingOut, otherTab] : [otherTab, signingOut]
+    first.deliver()
+    await first.done
+    expect(state.user).toBe('')
+    state.user = 'ben'
+    second.deliver()
+    await second.done
+    expect(state.user).toBe('ben')
+  }
+)
+
 test('a 401 from before a login does not end that login', async () => {
   const { state, open, delayNextAnswer } = await browser()
   state.user = ''
