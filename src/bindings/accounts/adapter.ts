@@ -13,6 +13,7 @@ import { abandonedAfterMs } from './notes.ts'
 import { Queries } from './queries.ts'
 import { checkedName, defaultName, listOf } from './store.ts'
 import { Tables } from './tables.ts'
+import { mustBeSupported, runningVersion } from './version.ts'
 
 /** What the adapter needs of a back end. The result of `startServer` has both. */
 export interface AccountsServer {
@@ -58,6 +59,7 @@ export function dynameshAdapter(
   const store = { peer, surroundings: realSurroundings, name: checkedName(name) }
 
   return authOptions => {
+    mustBeSupported(runningVersion())
     const schema = schemaOf(authOptions)
     const userField = authOptions.session?.fields?.userId ?? 'userId'
     const tables = new Tables(store, schema, (table, row) =>
@@ -65,6 +67,8 @@ export function dynameshAdapter(
     )
     let tidyAtMs = 0
     const beforeWrite = (table: string): void => {
+      // The version may not have been noted when the adapter was opened.
+      mustBeSupported(runningVersion())
       mustHaveDurableOwners(peer, [listOf(store, table), 'any'])
       if (Date.now() < tidyAtMs) return
       tidyAtMs = Date.now() + abandonedAfterMs
