@@ -1,8 +1,14 @@
 /** What a user expects when she takes her account back from a thief, and Better Auth leaves open. */
-import { APIError, BASE_ERROR_CODES, type BetterAuthPlugin } from 'better-auth'
+import { APIError, BASE_ERROR_CODES, type AuthContext, type BetterAuthPlugin } from 'better-auth'
 import { createAuthMiddleware, getSessionFromCtx, isAPIError } from 'better-auth/api'
 
-type Fields = Partial<Record<'token' | 'password', string>>
+type Fields = Partial<Record<'token' | 'password' | 'email' | 'phoneNumber' | 'userId', string>>
+
+interface User {
+  readonly id: string
+  readonly email: string
+  readonly phoneNumber?: string | null
+}
 
 /** Longer than a login takes, with room for clocks that differ. */
 const recentChangeMs = 600_000
@@ -21,13 +27,42 @@ const beforeReset = createAuthMiddleware(async ({ context, body, query }) => {
 const afterReset = createAuthMiddleware(async ({ context }) => {
   const user = resetUsers.get(context)
   if (user === undefined || isAPIError(context.returned)) return
-  await context.adapter.deleteMany({
-    model: 'verification',
-    where: [{ field: 'value', value: user }]
-  })
-  await context.internalAdapter.deleteUserSessions(user)
+  await endEarlierAccess(context, 'id', user)
   await context.internalAdapter.updateUser(user, { emailVerified: true })
 })
+
+/** For a reset whose request names the user by this field. */
+const afterResetOf = (field: keyof User, valueIn: (body: Fields) => string | undefined) =>
+  createAuthMiddleware(async ({ context, body }) => {
+    const value = valueIn(fieldsOf(body))
+    if (value !== undefined && !isAPIError(context.returned))
+      await endEarlierAccess(context, field, value)
+  })
+
+/** The links and codes go first, because each of them could make a new login. */
+async function endEarlierAccess(
+  { adapter, internalAdapter }: Pick<AuthContext, 'adapter' | 'internalAdapter'>,
+  field: keyof User,
+  value: string
+): Promise<void> {
+  const user = await adapter.findOne<User>({ model: 'user', where: [{ field, value }] })
+  if (user === null) return
+  const { id, email, phoneNumber } = user
+  const model = 'verification'
+  await adapter.deleteMany({ model, where: [{ field: 'value', value: id }] })
+  // A magic link has the address as it was typed, and may have a name after it.
+  const magicLink = JSON.stringify({ type: 'magic-link', email }).slice(0, -1)
+  await adapter.deleteMany({
+    model,
+    where: [{ field: 'value', operator: 'starts_with', value: magicLink, mode: 'insensitive' }]
+  })
+  const codes = [
+    ...['sign-in', 'forget-password', 'email-verification'].map(type => `${type}-otp-${email}`),
+    ...(phoneNumber ? ['otp', 'reset'].map(type => `phone-number-${type}-${phoneNumber}`) : [])
+  ]
+  for (const code of codes) await internalAdapter.deleteVerificationByIdentifier(code)
+  await internalAdapter.deleteUserSessions(id)
+}
 
 /** A reset writes the password and then ends the logins. A login does the reverse, so one sees the other. */
 const afterLogin = createAuthMiddleware(async ({ context, body }) => {
@@ -66,8 +101,9 @@ const at =
     paths.includes(path)
 
 /**
- * A plugin for Better Auth. A reset of a password then confirms the address, and ends the user's
- * other links and all her logins, also one that is under way. Ending the other logins ends them all,
+ * A plugin for Better Auth. A reset of a password, by a link, a code or an admin, then ends the user's
+ * other links and codes and all her logins, also one that is under way. A reset by mail confirms the
+ * address. Ending the other logins ends them all,
  * however many. A user who has a password must give it to delete her account.
  *
  * @example const plugins = [strictPasswords()]
@@ -82,7 +118,22 @@ export function strictPasswords(): BetterAuthPlugin {
       ],
       after: [
         { matcher: at('/reset-password'), handler: afterReset },
-        { matcher: at('/sign-in/email', '/sign-in/username'), handler: afterLogin },
+        {
+          matcher: at('/email-otp/reset-password'),
+          handler: afterResetOf('email', ({ email }) => email?.toLowerCase())
+        },
+        {
+          matcher: at('/phone-number/reset-password'),
+          handler: afterResetOf('phoneNumber', ({ phoneNumber }) => phoneNumber)
+        },
+        {
+          matcher: at('/admin/set-user-password'),
+          handler: afterResetOf('id', ({ userId }) => userId)
+        },
+        {
+          matcher: at('/sign-in/email', '/sign-in/username', '/sign-in/phone-number'),
+          handler: afterLogin
+        },
         { matcher: at('/revoke-other-sessions'), handler: afterEndingOthers }
       ]
     }

@@ -1,5 +1,5 @@
 import { betterAuth } from 'better-auth'
-import { emailOTP } from 'better-auth/plugins'
+import { admin, emailOTP, magicLink, phoneNumber } from 'better-auth/plugins'
 import { expect, test } from 'vitest'
 import { dynameshAdapter, strictPasswords } from '../../../src/entry/better-auth.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../../setup/accounts.ts'
@@ -38,6 +38,61 @@ test('a reset ends the older link and a login that is under way, and confirms th
   const { user } = await api.signInEmail({ body: { ...body, password: 'black tea' } })
   expect(user.emailVerified).toBe(true)
 })
+
+test.each(['link', 'mail', 'phone', 'admin'] as const)(
+  'a reset by %s ends her logins, links and codes, and those of nobody else',
+  async way => {
+    const [peer, sent] = [await startPeer(), new Map<string, string>()]
+    const { api, $context } = betterAuth({
+      ...quickOptions,
+      database: dynameshAdapter({ peer }),
+      emailAndPassword: {
+        ...quickOptions.emailAndPassword,
+        sendResetPassword: async ({ token }) => void sent.set('link', token)
+      },
+      plugins: [
+        strictPasswords(),
+        admin({ defaultRole: 'admin' }),
+        magicLink({ sendMagicLink() {} }),
+        emailOTP({ sendVerificationOTP: async ({ otp }) => void sent.set('mail', otp) }),
+        phoneNumber({
+          sendOTP() {},
+          sendPasswordResetOTP: ({ code }) => void sent.set('phone', code)
+        })
+      ]
+    })
+    const [{ email }, ben, phone] = [
+      body,
+      { ...body, email: 'ben@tasks.example' },
+      { phoneNumber: '+15550100' }
+    ]
+    const { user } = await api.signUpEmail({ body })
+    const headers = cookiesOf(await api.signUpEmail({ body: ben, returnHeaders: true }))
+    await (await $context).internalAdapter.updateUser(user.id, phone)
+    for (const typed of [email.toUpperCase(), ben.email])
+      await api.signInMagicLink({ body: { email: typed }, headers })
+    await api.sendVerificationOTP({ body: { email, type: 'sign-in' } })
+    await api.sendPhoneNumberOTP({ body: phone })
+    await api.requestPasswordReset({ body })
+    await api.requestPasswordResetEmailOTP({ body })
+    await api.requestPasswordResetPhoneNumber({ body: phone })
+    const newPassword = 'black tea'
+    const reset = {
+      link: (token: string) => api.resetPassword({ body: { token, newPassword } }),
+      mail: (otp: string) =>
+        api.resetPasswordEmailOTP({ body: { email, otp, password: newPassword } }),
+      phone: (otp: string) =>
+        api.resetPasswordPhoneNumber({ body: { ...phone, otp, newPassword } }),
+      admin: (cookie: string) =>
+        api.setUserPassword({ body: { userId: user.id, newPassword }, headers: { cookie } })
+    }[way]
+    await expect(reset('wrong')).rejects.toMatchObject({ name: 'APIError' })
+    expect(await accountKeys(peer)).toMatchObject({ session: 2, verification: 7 })
+    await reset(sent.get(way) ?? headers.get('cookie') ?? '')
+    expect(await accountKeys(peer)).toMatchObject({ session: 1, verification: 1 })
+    expect((await api.getSession({ headers }))?.user.email).toBe(ben.email)
+  }
+)
 
 test('all other logins end, also beyond one page of them', async () => {
   const { api, headers, keys } = await app()
