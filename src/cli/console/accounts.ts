@@ -1,5 +1,4 @@
 /** The users of `dynamesh/better-auth`. Their lists have hashes and tokens, so no table shows them. */
-import { StoreError } from '../../core/errors.ts'
 import { accountsPrefix } from '../../core/members/grants.ts'
 import { accountsStore, findAccount, type Account } from '../access/accounts-store.ts'
 import type { Store } from './store.ts'
@@ -21,12 +20,4 @@ export async function accountAmong(
     if (account !== undefined) return account
   }
   return undefined
-}
-
-export function mustNotBeOfAccounts(list: string | undefined): void {
-  if (list !== undefined && isOfAccounts(list))
-    throw new StoreError(
-      'ERR_FORBIDDEN',
-      'The lists of accounts have password hashes and tokens, so the console does not open them. Search for an address instead.'
-    )
 }

@@ -7,15 +7,16 @@ import { keyBytes } from '../../support/key-input.ts'
 import type { EntryFormat } from '../entries/entry-format.ts'
 import { ownersAwayError } from '../entries/selection.ts'
 import { notDurable } from '../report/not-durable.ts'
-import { mustNotBeOfAccounts } from './accounts.ts'
 import type { Changes, Opened, Written } from './questions.ts'
 import { rebased } from './rebase.ts'
+import { mustHaveNoSecrets } from './secrets.ts'
 import { shapeOf } from './shape.ts'
 import { formatOf, named, type Store } from './store.ts'
 import { shown } from './values.ts'
 
 export async function openEntry(store: Store, key: Uint8Array): Promise<Opened> {
-  mustNotBeOfAccounts(named(key).list)
+  const { id, list = id } = named(key)
+  mustHaveNoSecrets(list)
   const { siblings, context, values: stored } = await currentOf(store, key)
   if (stored.length === 0) throw goneError()
   const format = formatOf(store, key)

@@ -4,8 +4,9 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import { utf8 } from '../../support/text.ts'
 import { currentKeys } from '../entries/current-items.ts'
 import { valuesOf } from '../entries/entry-format.ts'
-import { accountAmong, isOfAccounts } from './accounts.ts'
+import { accountAmong } from './accounts.ts'
 import type { Found, Overview, Readings, Row } from './questions.ts'
+import { hasSecrets } from './secrets.ts'
 import { formatOf, isInternal, named, type Store } from './store.ts'
 import { cellOf, shown } from './values.ts'
 
@@ -47,9 +48,9 @@ export async function find(
   const account = await accountAmong(store, internalLists, id)
   const [item, rows] = [utf8(id), [] as Row[]]
   const keys = [...lists, ...(showsInternal ? internalLists : [])]
-    .filter(list => !isOfAccounts(list))
+    .filter(list => !hasSecrets(list))
     .map(list => itemKey(utf8(list), item))
-    .concat(showsInternal || !isInternal(id) ? [item] : [])
+    .concat((showsInternal ? !hasSecrets(id) : !isInternal(id)) ? [item] : [])
     .filter(key => item.length > 0 && key.length <= keyBytesMax)
   for await (const { key, siblings } of currentKeys(store.access, keys, { signal })) {
     if (valuesOf(siblings).length === 0) continue

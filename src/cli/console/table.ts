@@ -5,9 +5,9 @@ import { itemKey } from '../../core/ring/two-part-key.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import { currentKeys, type Current } from '../entries/current-items.ts'
 import { someKeyOf } from '../entries/selection.ts'
-import { mustNotBeOfAccounts } from './accounts.ts'
 import type { Fields } from './fields.ts'
 import type { Table } from './questions.ts'
+import { hasSecrets, mustHaveNoSecrets } from './secrets.ts'
 import { shapeOf } from './shape.ts'
 import { formatOf, isInternal, named, type Store } from './store.ts'
 import { cellOf, shown } from './values.ts'
@@ -20,7 +20,7 @@ const columnsMax = 24
 
 export async function tableOf(store: Store, question: Fields, signal: AbortSignal): Promise<Table> {
   const list = question.has('list') ? question.text('list') : undefined
-  mustNotBeOfAccounts(list)
+  mustHaveNoSecrets(list)
   const { items, ...page } = await (list === undefined
     ? plainKeys(store, question, signal)
     : itemsOf(store, list, question, signal))
@@ -82,7 +82,9 @@ async function plainKeys({ access }: Store, question: Fields, signal: AbortSigna
   // An app with actions has thousands of internal keys, and they come before most others.
   do {
     const page = await access.lists(next, signal, 'keys')
-    names = page.names.filter(name => question.flag('showsInternal') || !isInternal(name))
+    names = page.names.filter(name =>
+      question.flag('showsInternal') ? !hasSecrets(name) : !isInternal(name)
+    )
     isCurrent &&= page.isWhole
     next = page.next
   } while (names.length === 0 && next !== undefined && !signal.aborted)

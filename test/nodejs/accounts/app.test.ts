@@ -9,6 +9,7 @@ import { getMigrations } from 'better-auth/db/migration'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { consoleAnswer } from '../../../src/cli/console/routes.ts'
+import { named } from '../../../src/cli/console/store.ts'
 import { dynameshAdapter, type AccountsServer } from '../../../src/entry/better-auth.ts'
 import { setBackupWait } from '../../../src/support/backed-up.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../../setup/accounts.ts'
@@ -157,20 +158,52 @@ test('a page that may read and write everything reaches no account', async () =>
     expect((await errorOf(call)).code).toBe('ERR_FORBIDDEN')
 })
 
-test('the console and a command find a user by her address, show no secret, and erase her', async () => {
-  const { mesh, data, signUp, command } = await app()
-  const id = await signUp('ada')
+async function consoleOn(data: string) {
   const { signal } = new AbortController()
   const access = await controlClient(data, { signal })
   onTestFinished(() => access.close())
   const answer = consoleAnswer({ access, cluster, model: undefined, mayEdit: false, onChange() {} })
-  const ask = (name: string, question: object) => {
+  return (name: string, question: object) => {
     const body = Readable.from([Buffer.from(JSON.stringify(question))])
     return answer(
       Object.assign(body, { method: 'POST', url: `/browse/${name}` }) as IncomingMessage,
       signal
     )
   }
+}
+
+test('the console shows neither the input nor the steps of a job, which may have a reset link', async () => {
+  const stepped = Promise.withResolvers<void>()
+  const { mesh, data } = await app({
+    jobs: {
+      mail: {
+        run: async (link: string, { step }) => {
+          await step('render', () => link)
+          stepped.resolve()
+        }
+      }
+    }
+  })
+  await mesh.jobs.start('mail', 'TOKEN', { at: Date.now() + 3_600_000 })
+  await mesh.jobs.start('mail', 'TOKEN')
+  await stepped.promise
+  const [ask, kinds] = [await consoleOn(data), new Set<string>()]
+  for await (const stored of mesh.peer.keys()) {
+    if (!Buffer.concat((await mesh.peer.get(stored.key)).values).includes('TOKEN')) continue
+    const { key, list, id } = named(stored.key)
+    kinds.add(list === undefined ? 'step' : 'input')
+    expect((await errorOf(() => ask('entry', { key }))).code).toBe('ERR_FORBIDDEN')
+    expect(await ask('find', { id, showsInternal: true })).toMatchObject({ rows: [] })
+    const table = await ask('table', { list, showsInternal: true }).catch(String)
+    expect(JSON.stringify(table)).not.toContain(key)
+  }
+  expect(kinds).toEqual(new Set(['input', 'step']))
+})
+
+test('the console and a command find a user by her address, show no secret, and erase her', async () => {
+  const { mesh, data, signUp, command } = await app()
+  const id = await signUp('ada')
+  const ask = await consoleOn(data)
   const account = { id, name: 'ada', email: 'ada@tasks.example' }
   for (const typed of ['Ada@Tasks.example ', id])
     expect(await ask('find', { id: typed, showsInternal: true })).toEqual({

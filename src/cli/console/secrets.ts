@@ -1,0 +1,21 @@
+/** The lists and keys that the console never opens, because a reader could log in with what they have. */
+import { StoreError } from '../../core/errors.ts'
+import { isOfAccounts } from './accounts.ts'
+
+/** The inputs of jobs, and the results of their steps. */
+const prefixesOfJobs = ['@jobs:1:queue-', '@actions:step:@job:']
+
+/** `name` is that of a list, or of a plain key. */
+export function hasSecrets(name: string): boolean {
+  return isOfAccounts(name) || prefixesOfJobs.some(prefix => name.startsWith(prefix))
+}
+
+export function mustHaveNoSecrets(name: string | undefined): void {
+  if (name === undefined || !hasSecrets(name)) return
+  throw new StoreError(
+    'ERR_FORBIDDEN',
+    isOfAccounts(name)
+      ? 'The lists of accounts have password hashes and tokens, so the console does not open them. Search for an address instead.'
+      : 'A job may have a secret link, so the console does not open it. Those that keep failing are under "Stuck actions".'
+  )
+}
