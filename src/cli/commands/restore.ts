@@ -34,6 +34,10 @@ export const restoreCommand: Command = {
       value: 'WHAT',
       help: 'For an old backup: "restore" takes all of it, "skip" only its undelivered writes.'
     },
+    'old-accounts': {
+      kind: 'switch',
+      help: 'With --at: also take accounts, passwords and logins back.'
+    },
     check: { kind: 'switch', help: 'Only check the backup; needs no peer.' },
     ...localFlags,
     ...commonFlags

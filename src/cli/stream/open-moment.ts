@@ -57,7 +57,10 @@ export async function openMoment(invocation: Invocation, terminal: Terminal): Pr
     terminal.note(`warning: ${message}`)
   }
   const [skipsDamage, signal] = [invocation.switch('skip-damaged'), terminal.interrupted]
-  const found = await findMoment(backup, { atMs, skipsDamage, gap, signal })
+  // `undo` has no such flag.
+  const takesOldAccounts =
+    'old-accounts' in invocation.command.flags && invocation.switch('old-accounts')
+  const found = await findMoment(backup, { atMs, takesOldAccounts, skipsDamage, gap, signal })
   const { location } = running?.status ?? backup.bucket
   if (found !== undefined) return { found, location, running, gaps }
   throw new StoreError('ERR_NOT_FOUND', `There is no backup in ${location}. Check its name.`)

@@ -2,6 +2,8 @@
 import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
 import { StoreError } from '../../core/errors.ts'
 import { backupBlockBytes, backupBlockCopiesMax, partBytesMaxDefault } from '../../core/limits.ts'
+import { accountsPrefix } from '../../core/members/grants.ts'
+import { listNameOf } from '../../core/ring/two-part-key.ts'
 import { recordBytesGuess } from '../../core/versions/record-writing.ts'
 import { missingParts } from '../../core/versions/record-parts.ts'
 import { emptyRecord, mergeRecords, type StoredRecord } from '../../core/versions/record.ts'
@@ -21,6 +23,13 @@ import { damage, Replay, timeText, type Reading } from './replay.ts'
 
 /** A restore of an earlier moment takes these rows from the last one, so that it lets nobody back in. */
 const lockOuts = [rowKinds.revocation, `${rowKinds.record}@users:erased:`]
+/**
+ * These come from the last moment alone. A merge with the earlier rows would bring back each login and
+ * passkey whose tombstone has been reaped.
+ */
+const isOfAccounts = (key: string): boolean =>
+  key.startsWith(rowKinds.record) &&
+  listNameOf(key.slice(rowKinds.record.length))?.startsWith(accountsPrefix) === true
 
 export class Moment {
   /** All commits up to this time are in it. */
@@ -83,17 +92,25 @@ export class Moment {
     yield* block.take()
   }
 
-  /** The same, with who has been erased or revoked since. */
+  /** The same, with who has been erased or revoked since, and with the latest accounts. */
   async *blocksToRestore(): AsyncGenerator<BackupBlock> {
-    yield* this.blocks()
-    if (this.#reading.atMs === undefined) return
+    const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#reading
+    const isFromLast = (key: string): boolean =>
+      atMs !== undefined && !takesOldAccounts && isOfAccounts(key)
+    yield* this.blocks(key => !isFromLast(key))
+    if (atMs === undefined) return
     let isWhole = true
     const gap = (): void => void (isWhole = false)
-    const { sealed, newRowMap } = this.#reading
     const last = await Moment.read({ sealed, newRowMap, skipsDamage: true, gap })
-    yield* last?.blocks(key => lockOuts.some(start => key.startsWith(start))) ?? []
-    if (!isWhole)
-      this.#reading.gap('The later moments have a gap. Erase again whom you have erased since.')
+    yield* (
+      last?.blocks(key => isFromLast(key) || lockOuts.some(start => key.startsWith(start))) ?? []
+    )
+    if (isWhole) return
+    this.#reading.gap(
+      'The later moments have a gap. Erase again whom you have erased since. Logins and passwords that were ended since may work again.'
+    )
+    // The gap must not cost anybody her account.
+    yield* (await Moment.read({ ...this.#reading, gap }))?.blocks(isFromLast) ?? []
   }
 
   /** The bytes of a backup file. */

@@ -18,6 +18,8 @@ export interface Reading {
   readonly newRowMap?: (() => RowMap) | undefined
   /** @default the last moment */
   readonly atMs?: number | undefined
+  /** A restore takes the accounts of `atMs` too, and not the latest. */
+  readonly takesOldAccounts?: boolean | undefined
   /** Goes on past what is damaged or missing, and tells of it as a gap. */
   readonly skipsDamage?: boolean | undefined
   readonly signal?: AbortSignal | undefined

@@ -1,9 +1,12 @@
 /** `undo`, `restore` and `start` with a continuous backup. */
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { betterAuth } from 'better-auth'
 import { expect, onTestFinished, test } from 'vitest'
 import { timeIn } from '../../../src/cli/stream/time.ts'
+import { dynameshAdapter, type AccountsServer } from '../../../src/entry/better-auth.ts'
 import { json } from '../../../src/entry/server.ts'
+import { cookiesOf, password, quickOptions } from '../../setup/accounts.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 import { addOne, browserAt, countOf, delivered, listening } from '../server/app.ts'
@@ -54,6 +57,34 @@ test('an app goes on from an earlier moment, and who was erased since stays lock
   expect(await countOf(mesh.peer)).toBe(1)
   expect(await mesh.login(new Request('http://localhost/'), undefined)).toBeUndefined()
 })
+
+test.each([false, true])(
+  'an earlier moment has its old logins and passwords only on demand: %s',
+  async isDemanded => {
+    const apiOn = (mesh: AccountsServer) =>
+      betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) }).api
+    const { machine, environment } = await inFolder()
+    const [first, data] = [await machine(), await newFolder()]
+    const body = { name: 'Ada', email: 'ada@tasks.example', password }
+    const headers = cookiesOf(await apiOn(first.mesh).signUpEmail({ body, returnHeaders: true }))
+    const at = await checked(first.data)
+    const change = {
+      currentPassword: password,
+      newPassword: 'black tea',
+      revokeOtherSessions: true
+    }
+    await apiOn(first.mesh).changePassword({ body: change, headers })
+    await first.mesh.stop()
+    const flags = isDemanded ? ['--old-accounts'] : []
+    await runCommand(['restore', '--at', at, '--data', data, ...flags], { environment })
+    const api = apiOn((await machine({ data })).mesh)
+    expect((await api.getSession({ headers })) !== null).toBe(isDemanded)
+    const { user } = await api.signInEmail({
+      body: { ...body, password: isDemanded ? password : change.newPassword }
+    })
+    expect(user.name).toBe('Ada')
+  }
+)
 
 test('a backup file takes the place of the stream, whose later moments stay', async () => {
   const { machine, environment } = await inFolder()
