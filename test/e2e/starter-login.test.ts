@@ -179,6 +179,13 @@ test('a user ends his other logins', async () => {
   await ada.task('Still here').waitFor()
 })
 
+test('the last admin of a team is told why she cannot delete her account', async () => {
+  await ada.page.getByText('Your account').click()
+  await ada.page.getByLabel('Your password').fill('mint tea')
+  await ada.answer(ada.button('Delete my account'))
+  await ada.sees('Make another member an admin first')
+})
+
 test('with his password, a user deletes his account, his memberships and the data on his device', async () => {
   await ada.sees('Members (2)')
   await ben.page.getByLabel('Your password').fill('green tea')

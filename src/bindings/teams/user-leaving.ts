@@ -1,5 +1,6 @@
 /** Takes a user who is being erased out of all teams. Each step may be repeated. */
 import { toMapKey } from '../../core/bytes/bytes.ts'
+import { StoreError } from '../../core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
 import { utf8 } from '../../support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
@@ -7,6 +8,7 @@ import { eraseGroup, type EraserParts } from './erasing.ts'
 import { hashOf, isTeamId, listOf, randomDigits, teamOfName } from './ids.ts'
 import type { Memberships } from './memberships.ts'
 import { heirOf } from './roster.ts'
+import { accessesOfRole } from './rules.ts'
 import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
 
 type Parts = Omit<EraserParts, 'onError'>
@@ -29,6 +31,29 @@ export async function teamsLosing(memberships: Memberships, user: string): Promi
     const newAdmin = heirOf(memberships.rules, pairs, user)
     return { id, name, isDeleted: members.length === 1, ...(newAdmin && { newAdmin }) }
   })
+}
+
+/**
+ * A user's own click opens no list to a member whose role could not read it, and deletes no team that
+ * no user could found again.
+ */
+export async function mustBeFreeToLeave(memberships: Memberships, user: string): Promise<void> {
+  const { rules } = memberships
+  const listsOfAdmin = [...accessesOfRole(rules, rules.founderRole).keys()]
+  for (const { id, value } of await teamsNaming(memberships, user)) {
+    const roles = new Map(value.members.map(member => [member.user, member.role]))
+    const heir = heirOf(rules, [...roles], user)
+    const opensList =
+      heir !== undefined &&
+      listsOfAdmin.some(name => !accessesOfRole(rules, roles.get(heir)).has(name))
+    const endsForGood = roles.size === 1 && roles.has(user) && rules.space?.foundedMax === 0
+    if (opensList || endsForGood)
+      throw new StoreError(
+        'ERR_CONFLICT',
+        `The team ${JSON.stringify(value.name)} needs an admin. Make another member an admin first, or delete the team.`,
+        { details: { refusal: 'last admin', team: id } }
+      )
+  }
 }
 
 export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {

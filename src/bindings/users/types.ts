@@ -13,6 +13,11 @@ export interface EraseOptions {
   readonly entries?: boolean | undefined
   /** Changes nothing, and only says what would happen. @default false */
   readonly dryRun?: boolean | undefined
+  /**
+   * Erases the last admin of a team whatever becomes of that team, as `dynamesh erase` does.
+   * @default false
+   */
+  readonly force?: boolean | undefined
 }
 
 /** What becomes of a team whose member is erased. */
@@ -80,6 +85,8 @@ export interface UserServer {
   /**
    * Locks a user out, and erases her private collections, files, actions, memberships and tickets. It
    * takes some seconds. Once it has begun, a back end completes it, also if it rejects or crashes.
+   * Without `force`, it does not begin, and fails with `ERR_CONFLICT`, if a team's new admin would
+   * get a collection that is closed to her role, or if it would delete a team while `foundedMax` is 0.
    *
    * @example const { teams: left, stays } = await mesh.users.erase('ada', { entries: true })
    */

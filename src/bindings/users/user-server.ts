@@ -14,6 +14,7 @@ import type { InnerSessionHandler } from '../session/handler.ts'
 import { eraseGroup, lastWritesMs, type NamesUnder } from '../teams/erasing.ts'
 import { hashOf } from '../teams/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
+import { mustBeFreeToLeave } from '../teams/user-leaving.ts'
 import { OrderDesk } from './order-desk.ts'
 import { erasedKey, lockIn, type Lock, type Order } from './orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from './types.ts'
@@ -105,12 +106,16 @@ export function serveUsersOn(
   return {
     erase: async (user, given) => {
       mustBeUser(user)
-      const reader = new OptionReader('erase options', given, ['entries', 'dryRun'])
+      const reader = new OptionReader('erase options', given, ['entries', 'dryRun', 'force'])
       const [entries, isDry] = [reader.boolean('entries', false), reader.boolean('dryRun', false)]
+      const isForced = reader.boolean('force', false)
       reader.finish()
       const data = new UserData(parts, user, entries)
       if (isDry) return data.survey()
       await data.mustBeReachable()
+      // An erasure that has begun may be repeated.
+      if (memberships !== undefined && !isForced && !(await isErased(user)))
+        await mustBeFreeToLeave(memberships, user)
       return (await desk.run({ type: 'erase', user, entries })) as Erasure
     },
     isErased: async user => {

@@ -135,6 +135,22 @@ test('the command erases a user down to the bytes, and his offline device brings
   ])
 })
 
+test('without force, the call opens no closed list, and deletes no team that nobody could found again', async () => {
+  const ofFirm = { ...rules, space: { foundedMax: 0 } }
+  const { mesh, teams } = await app({ teams: ofFirm })
+  const team = await teams.found(user, 'Firm')
+  const refusal = { code: 'ERR_CONFLICT', details: { refusal: 'last admin', team } }
+  await expect(mesh.users.erase(user)).rejects.toMatchObject(refusal)
+  await teams.add(team, 'rita', 'viewer')
+  await expect(mesh.users.erase(user)).rejects.toMatchObject(refusal)
+  expect([await mesh.users.isErased(user), await teams.roleOf(team, 'rita')]).toEqual([
+    false,
+    'viewer'
+  ])
+  await mesh.users.erase(user, { force: true })
+  expect(await teams.roleOf(team, 'rita')).toBe('admin')
+})
+
 test('with entries it takes what he has written in all teams, and a crash only delays it', async () => {
   const { promise: isCalled, resolve: called } = Promise.withResolvers<void>()
   const first = await app({ onErase: () => new Promise(() => called()) })

@@ -56,7 +56,7 @@ export async function openLogin(mesh: Mesh) {
     user: {
       deleteUser: {
         enabled: true,
-        beforeDelete: async ({ id }) => void (await mesh.users.erase(id))
+        beforeDelete: ({ id }) => eraseUser(mesh, id)
       }
     },
     rateLimit: { enabled: true, customRules: { '/delete-user': { window: 10, max: 3 } } },
@@ -101,6 +101,20 @@ export async function openLogin(mesh: Mesh) {
     /** Deletes the account, with its address, its password and its logins. */
     erase: async (user: string) => (await auth.$context).internalAdapter.deleteUser(user)
   }
+}
+
+/** Nobody becomes an admin unasked, so the last one must choose her successor first. */
+async function eraseUser({ users }: Mesh, user: string) {
+  const { teams } = await users.erase(user, { dryRun: true })
+  const team = teams.find(({ newAdmin }) => newAdmin !== undefined)
+  if (team) {
+    const message = `${team.name} needs an admin. Make another member an admin first.`
+    throw new APIError('CONFLICT', { message })
+  }
+  await users.erase(user).catch((error: unknown) => {
+    const isLastAdmin = isStoreError(error) && error.details['refusal'] === 'last admin'
+    throw isLastAdmin ? new APIError('CONFLICT', { message: error.message }) : error
+  })
 }
 
 /** Refuses a sign-up. Only the sample users come without a request. */
