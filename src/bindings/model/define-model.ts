@@ -17,6 +17,7 @@ import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model
 import { openModel } from './collections.ts'
 import { optionsOf } from './entry-check.ts'
 import { limitsAllow, limitsOf } from './limits.ts'
+import { isAsynchronous } from './schema-issues.ts'
 import type { CollectionDeclaration, CollectionsOf, Model, ModelDeclaration } from './types.ts'
 
 type Problem = (text: string) => void
@@ -223,6 +224,11 @@ function kindOf(
   need(
     !history || !(isText || has('encrypted')),
     'the server cannot read it, so it can keep no history'
+  )
+  reader.finish()
+  need(
+    !isAsynchronous(schema, of),
+    'schema is asynchronous, and writes are checked without waiting. Make such a check in an action'
   )
   reader.finish()
   const named = ofValues.filter(option => has(option)).map(option => [option, reader.get(option)])

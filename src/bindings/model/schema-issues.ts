@@ -1,7 +1,9 @@
 /** What the schema of a collection finds wrong with a write, and did not find before it. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { DataType } from '../../store/api/data-types.ts'
 import type { WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../support/same-data.ts'
+import { defaultsOf } from './limits.ts'
 
 export interface Issue {
   readonly path: readonly string[]
@@ -24,6 +26,27 @@ export function newIssueOf(schema: StandardSchemaV1, effect: WriteEffect): Issue
     if (issue !== undefined) return issue
   }
   return undefined
+}
+
+/** True if the schema cannot answer at once for the default of `type`. It would then reject such writes. */
+export function isAsynchronous(
+  schema: StandardSchemaV1 | undefined,
+  type: DataType<unknown> | undefined
+): boolean {
+  if (schema === undefined) return false
+  const sample = type && defaultsOf(type)
+  const standard = schema['~standard']
+  try {
+    const result = standard.validate(sample)
+    if (!('then' in result)) return false
+    result.then(undefined, () => undefined)
+    if (standard.vendor !== 'zod') return true
+    // Zod also answers with a promise if a refinement throws. Its own call tells the two apart.
+    Reflect.apply(Reflect.get(schema, 'safeParse') as () => unknown, schema, [sample])
+    return false
+  } catch (error) {
+    return error instanceof Error && error.message.includes('during synchronous parse')
+  }
 }
 
 const placeOf = ({ path }: Issue): string => JSON.stringify(path)

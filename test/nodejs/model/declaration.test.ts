@@ -26,6 +26,17 @@ test.each([
     { collections: { name: { of: job } }, roles: { boss: { members: 'manage' } } },
     /cannot be named name/
   ],
+  [
+    rightTo({ of: text(), schema: z.string().refine(async () => true) }, 'write'),
+    /schema is asynchronous/
+  ],
+  [
+    rightTo(
+      { of: text(), schema: { '~standard': { validate: async (value: unknown) => ({ value }) } } },
+      'write'
+    ),
+    /schema is asynchronous/
+  ],
   [rightTo(job, 'read'), /collections\.jobs.*is not an option/],
   [rightTo(undefined, 'read'), /collections\.jobs must be an object/],
   [rightTo({ of: job }, 'edit'), /must be one of/],
