@@ -40,6 +40,12 @@ export function Problems({ session }: { session: AppSession | undefined }) {
   )
 }
 
+/** What the user has typed. Add the fields of your own entries and actions here. */
+function textIn(entered: unknown) {
+  const { name, title, text } = Object(entered) as Record<string, unknown>
+  return [entered, text, title, name].find(each => typeof each === 'string') ?? ''
+}
+
 function Problem({ problem }: { problem: SessionProblem }) {
   const action = problem.kind === 'action' ? problem.action : undefined
   // The back ends go on trying a stuck action, and only an operator can end it.
@@ -48,18 +54,18 @@ function Problem({ problem }: { problem: SessionProblem }) {
 
   // This device has the only copy of what the user wrote.
   const [written] = problem.kind === 'write' ? readableValues(problem.write.values) : []
-  const entered = action?.isLost ? action.input : written?.value
-  const { name, title = name, text = title } = Object(entered) as Record<string, unknown>
+  const text = textIn(action ? action.input : written?.value)
 
   async function dismiss() {
-    const warning = 'This device has the only copy of the photo. Delete it?'
-    const isOnlyCopy = problem.kind === 'file' && problem.file.kind === 'upload'
-    if (!isOnlyCopy || (await ask(warning, 'Delete'))) await problem.discard()
+    const isUpload = problem.kind === 'file' && problem.file.kind === 'upload'
+    const warning = `This device has the only copy of the ${isUpload ? 'photo' : 'text'}. Delete it?`
+    const mustAsk = isUpload || (action !== undefined && text !== '')
+    if (!mustAsk || (await ask(warning, 'Delete'))) await problem.discard()
   }
   return (
     <p role='alert'>
       <span>
-        {problem.reason} {typeof text === 'string' && <q>{text}</q>}
+        {problem.reason} {text !== '' && <q>{text}</q>}
       </span>
       {!isPartlyDone && <button onClick={() => problem.retry()}>Try again</button>}
       {!isStuck && <button onClick={dismiss}>Dismiss</button>}
