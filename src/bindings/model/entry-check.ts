@@ -1,5 +1,6 @@
 /** The options with which a model's collection is opened. They check a write at its call. */
 import { StoreError } from '../../core/errors.ts'
+import { keptExpiryMs } from '../../core/versions/overdue.ts'
 import type { CollectionOptions, EntryWrite } from '../../store/api/collections.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { teamOfName } from '../teams/ids.ts'
@@ -46,7 +47,7 @@ function reasonAgainst(
     collection,
     id,
     peerId: page?.peerId ?? '',
-    setsExpiry: Number.isFinite(expiresAt)
+    setsExpiry: (expiresAt ?? Infinity) < (keptExpiryMs(siblings ?? []) || Infinity)
   })
   const misfit = misfitOf(write)
   // A put of a codec names what it replaces by a context, so only the server can tell an edit.

@@ -70,6 +70,18 @@ test('a limited role edits an entry whose upgrade gives a set and a map out of o
   expect((await oldJobs.get('1')).value?.notes).toBe('1')
 })
 
+test('a role that may not delete saves an entry with its expiry, and not with an earlier one', async () => {
+  const { server, boxes } = await start()
+  const expiresAt = Date.now() + 86_400_000
+  await server.collection('boxes', { of: box }).put('1', empty, { expiresAt })
+  await boxes.get('1')
+  const save = (at: number) =>
+    outcomeOf(boxes.put('1', { ...empty, parts: { nuts: 1 } }, { expiresAt: at }))
+  expect(await save(expiresAt - 1)).toBe('You may not let this entry expire.')
+  expect(await save(expiresAt)).toBe('taken')
+  expect((await server.get(['boxes', '1'])).siblings).toMatchObject([{ expiresAt }])
+})
+
 test('a default with its keys in another order is still the default', async () => {
   const { boxes } = await start()
   expect(await outcomeOf(boxes.put('1', { ...empty, size: { h: 2, w: 1 } }))).toBe('taken')
