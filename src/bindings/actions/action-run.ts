@@ -6,7 +6,7 @@
  * its own name there only when the runner has left the room, has overrun its time, or has given
  * the action back.
  */
-import { assert, StoreError } from '../../core/errors.ts'
+import { assert, isStoreError, StoreError } from '../../core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../../support/action-keys.ts'
@@ -135,13 +135,16 @@ export class ActionRun implements Attempt {
     }
     history.other = undefined
     if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
-    if (decision.isAbandoned === true) {
-      await this.claims.giveUpRights(this.name, decision.claims)
-      return this.#answer({ ...abandoned, changed: [] })
-    }
+    if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
     // A mail must not name an invoice that a restored back end would decide anew.
     await backedUp(parts.peer)
-    history.applied = { decision, changed: await this.#apply(decision) }
+    try {
+      history.applied = { decision, changed: await this.#apply(decision) }
+    } catch (error) {
+      // The attempts before that give a write time to arrive which makes this one valid.
+      if (this.makesStuck && isRejection(error)) return this.#endRejected(error)
+      throw error
+    }
     return this.#finish(history.applied)
   }
 
@@ -215,6 +218,26 @@ export class ActionRun implements Attempt {
     return steps.changed
   }
 
+  /** The end is agreed first, so that no other back end applies an action that was answered as refused. */
+  async #endRejected(error: StoreError): Promise<WrittenAnswer> {
+    const { id } = this.parts.room
+    const ended = await this.#proposer.propose(agreed =>
+      agreed?.refusal === undefined && agreed?.runner?.id === id
+        ? { ...agreed, isAbandoned: true }
+        : agreed
+    )
+    if (ended?.refusal !== undefined || ended?.isAbandoned !== true) throw error
+    this.parts.failed({ stage: 'apply', action: this.subject, error })
+    this.stage = 'store'
+    const reason = `${String(error.details['reason'])} This was given up, and may be partly done.`
+    return this.#giveUp(ended, refused('abandoned', reason))
+  }
+
+  async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<WrittenAnswer> {
+    await this.claims.giveUpRights(this.name, decision.claims)
+    return this.#answer({ ...answer, changed: [] })
+  }
+
   async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<WrittenAnswer> {
     for (const [claim, holder] of decision.releases) await this.claims.release(claim, holder)
     return this.#answer({ changed })
@@ -240,6 +263,11 @@ export class ActionRun implements Attempt {
 
 function nameOf({ name, salted }: Accepted): string {
   return salted?.name ?? name
+}
+
+/** True if the model has said no. With a cause, one of its functions has thrown, which a deploy can mend. */
+function isRejection(error: unknown): error is StoreError {
+  return isStoreError(error) && error.code === 'ERR_REJECTED' && error.cause === undefined
 }
 
 function unended(): StoreError {
