@@ -51,7 +51,11 @@ export function misfitOf({ collection, before, written, effect }: JudgedWrite): 
     return leavesOtherValue(effect) ? issueOf(schema, effect) : undefined
   if (effect?.isReadable() === false) return 'The value is not of the type of its collection.'
   const bytes = effect?.bytesBeyond(bytesMax) ?? written.value.length
-  if (bytes > bytesMax && before.every(({ value }) => (value?.length ?? 0) < bytes))
+  // An entry that is too large already may stay so.
+  const mayStay = (): boolean =>
+    (effect?.bytesBefore() ?? Infinity) > bytesMax &&
+    before.some(({ value }) => (value?.length ?? 0) >= bytes)
+  if (bytes > bytesMax && !mayStay())
     return `The entry would have ${bytes} bytes, and may have ${bytesMax}.`
   if (effect === undefined) return undefined
   const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)

@@ -42,4 +42,6 @@ export interface WriteEffect {
   speaksForOthers(peerId: string): boolean
   /** The stored bytes of the entry, less the notes that it had. Up to `bytesMax` it may be more. */
   bytesBeyond(bytesMax: number): number
+  /** The same before the write. */
+  bytesBefore(): number
 }

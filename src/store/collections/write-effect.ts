@@ -61,6 +61,8 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
           .value
     )
   }
+  const largestBefore = (): number =>
+    Math.max(0, ...change.before.map(({ value }) => value?.length ?? 0))
   if (of === undefined) {
     const codec = plain((options as CodecCollectionOptions<unknown>).codec)
     const alone = once(() => format.read([written]).values)
@@ -73,6 +75,7 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       misfits: once(() => (alone().every(value => encodes(codec, value)) ? [] : [wholeValue])),
       statedFields: () => [],
       speaksForOthers: () => false,
+      bytesBefore: largestBefore,
       bytesBeyond: () => bytes.length
     }
   }
@@ -125,6 +128,12 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       return (
         !!before &&
         speaksForOthers({ before, after: willBe(), device: deviceOf(peerId), mayUpgrade })
+      )
+    },
+    bytesBefore: () => {
+      const before = was()
+      return (
+        largestBefore() - (before === undefined ? 0 : Math.min(bytesOfNotes(before), notesBytesMax))
       )
     },
     bytesBeyond: bytesMax => {

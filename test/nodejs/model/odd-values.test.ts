@@ -39,6 +39,7 @@ const model = defineModel({
     blobs: { codec: json(), merge: 'last-write-wins' },
     links: { of: text(), schema: z.string().refine(link => new URL(link).protocol === 'https:') },
     nothing: { of: text(), schema: failing },
+    reports: { of: text(), bytesMax: 200 },
     votes: { of: text() }
   },
   public: {
@@ -47,6 +48,7 @@ const model = defineModel({
     scores: 'write',
     blobs: 'write',
     links: 'write',
+    reports: 'write',
     nothing: 'write',
     votes: { add: true, delete: true }
   }
@@ -80,6 +82,22 @@ test('a role that may not delete saves an entry with its expiry, and not with an
   expect(await save(expiresAt - 1)).toBe('You may not let this entry expire.')
   expect(await save(expiresAt)).toBe('taken')
   expect((await server.get(['boxes', '1'])).siblings).toMatchObject([{ expiresAt }])
+})
+
+test('offline typing is refused at the bound, and the text before that is saved', async () => {
+  const { server, peer, reports } = await start()
+  await reports.put('1', '')
+  peer.cutNetwork(true)
+  const type = () => outcomeOf(reports.update('1', old => `${old}x`))
+  let typed = 0
+  while (typed < 200 && (await type()) === 'taken') typed += 1
+  expect(await type()).toBe('The entry would have 201 bytes, and may have 200.')
+  peer.cutNetwork(false)
+  await peer.sent()
+  const stored = server.collection('reports', { of: text() })
+  expect((await stored.get('1')).value).toHaveLength(typed)
+  await stored.put('2', 'x'.repeat(500))
+  expect(await outcomeOf(reports.update('2', old => old?.slice(1)))).toBe('taken')
 })
 
 test('a default with its keys in another order is still the default', async () => {
