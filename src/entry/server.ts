@@ -53,9 +53,12 @@ export type {
  *
  * @example const started = await startServer({ cluster: 'shop', data: 'data', login: () => ({ user: 'ada', grants: [] }) })
  */
-export function startServer<Extra = void, const Rules extends AppRules | undefined = undefined>(
-  options: ServerOptions<Extra, Rules>
-): Promise<AppServer<Extra, Rules>> {
+export function startServer<
+  Extra = void,
+  const Rules extends AppRules | undefined = undefined,
+  // Options that several servers share may be typed without rules, and then so are their jobs.
+  JobRules extends Rules | undefined = Rules
+>(options: ServerOptions<Extra, Rules, JobRules>): Promise<AppServer<Extra, Rules>> {
   const host = { authorityOf, issueTicket, connectedUser, namesUnder, openStore: openAppStore }
   return startServerOn(host, options as unknown as AnyServerOptions).catch(failStart)
 }

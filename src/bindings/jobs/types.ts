@@ -84,9 +84,9 @@ type DerivedLists<All> = {
 }
 
 /** The options of `startServer` and `testApp` for work that no user waits for. */
-export interface BackgroundOptions<Rules = unknown> {
+export interface BackgroundOptions<Rules = unknown, JobRules = NoInfer<Rules>> {
   /** The background jobs by name. @default none */
-  readonly jobs?: Readonly<Record<string, JobDefinition<never, NoInfer<Rules>>>> | undefined
+  readonly jobs?: Readonly<Record<string, JobDefinition<never, JobRules>>> | undefined
   /**
    * For collections of the model, a hook that is called after each change: at least once, and in
    * order for one entry. It has a minute, and is called again if it throws.

@@ -186,11 +186,14 @@ export type CollectionsOf<Values, Kinds> = {
 }
 
 /** The collections of one team, such as `team.jobs`. The rules of `defineTeams` give none. */
-export type TeamCollections<Rules> = [Rules] extends [
-  Model<infer All, infer _Role, infer Private, infer Public>
-]
-  ? Omit<All, Private | Public>
-  : unknown
+export type TeamCollections<Rules> = {
+  // In a function that is generic in `Rules extends TeamRules`, the compiler resolves an index by
+  // that constraint. It would leave a conditional type open, and no `Team<Rules>` would fit it.
+  model: [Rules] extends [Model<infer All, infer _Role, infer Private, infer Public>]
+    ? Omit<All, Private | Public>
+    : unknown
+  none: unknown
+}[Rules extends { readonly collections: object } ? 'model' : 'none']
 
 /** A user's private collections. */
 export type PrivateCollections<Rules> =

@@ -24,8 +24,9 @@ type TeamsOf<Rules> = Rules extends AppRules ? TeamServer<Rules> : undefined
 /** The options of `startServer`. */
 export interface ServerOptions<
   Extra = void,
-  Rules extends AppRules | undefined = undefined
-> extends BackgroundOptions<Rules> {
+  Rules extends AppRules | undefined = undefined,
+  JobRules = NoInfer<Rules>
+> extends BackgroundOptions<Rules, JobRules> {
   /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
   readonly cluster: string
   /** The folder for the store, the key and the uploads. It is made if it is missing. */

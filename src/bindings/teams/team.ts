@@ -62,11 +62,11 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
 
 type AskedEntry = string | Question['entry']
 
-export function questionOf(verb: Verb, entry?: AskedEntry, field?: string): Question {
+export function questionOf(verb: Verb, entry?: AskedEntry, field?: string | number): Question {
   return {
     verb,
     entry: typeof entry === 'object' || entry === undefined ? entry : { id: entry },
-    field
+    field: typeof field === 'number' ? undefined : field
   }
 }
 

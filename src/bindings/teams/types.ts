@@ -221,7 +221,8 @@ export interface TeamCalls<Rules extends AppRules = TeamRules> {
     verb: Verb,
     collection: (keyof NonNullable<Rules['private']> | keyof NonNullable<Rules['public']>) & string,
     id?: string | Entry<unknown>,
-    field?: string
+    // `ids.filter(can.bind(…))` passes an index, which is ignored.
+    field?: string | number
   ): boolean
 }
 
