@@ -43,7 +43,8 @@ import {
   withheldContext,
   type ReadParts
 } from './collection-reads.ts'
-import { AlreadyStored, type Editor, type Expected } from './editor.ts'
+import type { Editor, Expected } from './editor.ts'
+import { AlreadyStored } from './entry-write.ts'
 import {
   codecFormat,
   dataTypeFormat,
@@ -108,8 +109,8 @@ export class Collections {
     { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
     inner: Formats<Value>
   ): Formats<Value> {
-    return (id, expiresAt, batch) => {
-      const plainFormat = inner(id, expiresAt, batch)
+    return (id, expiresAt) => {
+      const plainFormat = inner(id, expiresAt)
       const format = isEncrypted(codec)
         ? codec.wrap(plainFormat, this.#parts, [list, checkedId(id)])
         : plainFormat
@@ -141,11 +142,10 @@ export class Collections {
     const { editor } = this.#parts
     const type = plain(given.of)
     const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
-    const formats = this.#formats(list, given, (id, _expiresAt, batch) => {
+    const formats = this.#formats(list, given, id => {
       const site: Site = {
         list,
         id,
-        batch,
         nowMs: () => editor.nowMs,
         amend: amendment =>
           this.amending.add(JSON.stringify([list, id]), amendment, all =>
