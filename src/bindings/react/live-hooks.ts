@@ -163,7 +163,7 @@ export function useRefused(peer: Peer | undefined): RefusedWrites {
   return useLive(peer?.refused(), none)
 }
 
-const noGroup: GroupState = { online: [], isShared: false }
+const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
 
 /**
  * Which other members are online, and whether any of them has stored this device's edits.

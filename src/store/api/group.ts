@@ -2,6 +2,8 @@
 import type { Live } from '../../support/live.ts'
 
 export interface GroupState {
+  /** False in the first moment, before the peer has told its state. */
+  readonly isKnown: boolean
   /** The peer ids of the other members that this peer is connected to. Empty while it is alone. */
   readonly online: readonly string[]
   /**
@@ -9,11 +11,14 @@ export interface GroupState {
    * that member goes offline. With a number as `replicas`, that member must still be an owner.
    */
   readonly isShared: boolean
+  /** True from when this peer meets a member until it has received all that the member had. */
+  readonly isReceiving: boolean
 }
 
 export interface GroupCalls {
   /**
-   * Returns a live value that says who is online, and whether anybody else has this device's writes.
+   * Returns a live value with the other members that are `online`, whether one of them has stored this
+   * device's writes (`isShared`), and whether this device is still catching up (`isReceiving`).
    * In a tab that does not run the peer, it is up to date only while it has a subscriber.
    *
    * @example peer.group().subscribe(({ online, isShared }) => console.log(online.length, isShared))

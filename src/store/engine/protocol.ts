@@ -64,6 +64,10 @@ export class Protocol {
     )
   }
 
+  get isCatchingUp(): boolean {
+    return this.#peer.member?.catchUp.isUnderWay ?? false
+  }
+
   /** True for a peer with a client's ticket. */
   get isClient(): boolean {
     return this.#peer.gate.isClient

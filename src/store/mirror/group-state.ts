@@ -5,12 +5,11 @@ import { untilStopped } from '../runtime/stop-reason.ts'
 import type { Link } from '../service/link.ts'
 
 export function groupState(link: Link): Live<GroupState> {
-  let latest: GroupState = { online: [], isShared: false }
+  let latest: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
   let subscription: AbortSignal | undefined
   /** A snapshot must stay the same object until it changes. */
   const update = (state: GroupState = latest): GroupState => {
-    if (state.isShared !== latest.isShared || state.online.join() !== latest.online.join())
-      latest = state
+    if (JSON.stringify(state) !== JSON.stringify(latest)) latest = state
     return latest
   }
   const read = (): GroupState => update(link.group())
@@ -22,8 +21,9 @@ export function groupState(link: Link): Live<GroupState> {
   }
   // Subscribers and snapshots must agree, or React could keep a state that nobody corrects.
   const snapshot = (): GroupState => (subscription?.aborted === false ? latest : read())
-  return untilStopped(link.stopped, live(latest, follow, snapshot), (_reason, { isShared }) => ({
+  return untilStopped(link.stopped, live(latest, follow, snapshot), (_reason, last) => ({
+    ...last,
     online: [],
-    isShared
+    isReceiving: false
   }))
 }

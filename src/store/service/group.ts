@@ -9,7 +9,12 @@ const checkEveryMs = 250
 export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
   const { waiting, refused } = outbox.entries.at
   const unsent = sync.underWay().length + waiting.size + refused.size
-  return { online: run.protocol.onlineMembers, isShared: unsent === 0 && hasSharedAll(run) }
+  return {
+    isKnown: true,
+    online: run.protocol.onlineMembers,
+    isShared: unsent === 0 && hasSharedAll(run),
+    isReceiving: run.protocol.isCatchingUp
+  }
 }
 
 /** Tells the state now, and after each change. Returns a function that unsubscribes. */
@@ -21,8 +26,7 @@ export function followGroup(peer: Lifecycle, tell: (state: GroupState) => void):
     cancelCheck?.()
     if (peer.isStopped) return
     cancelCheck = peer.run.clock.schedule(checkEveryMs, check)
-    const { online, isShared } = groupOf(peer)
-    const state = { online, isShared: isShared && !isSaving }
+    const state = { ...groupOf(peer), ...(isSaving && { isShared: false }) }
     if (JSON.stringify(state) === told) return
     told = JSON.stringify(state)
     tell(state)

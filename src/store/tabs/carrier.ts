@@ -188,6 +188,7 @@ function reads(tab: Tab): Careful {
       tab.calls.run('localRecords', [keys], { signal }),
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
     offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
+    group: ({ signal, back }) => tab.calls.run('group', [], { signal, attempt: () => back }),
     // Each leader asks the tab for all that it needs.
     visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
     keys: (_, listing) =>

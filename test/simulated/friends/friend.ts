@@ -92,7 +92,10 @@ export class Friend {
         [true, this.expectedIds]
       ],
       COUNT: [votes.value ?? 0, this.#idsOf('vote').length],
-      GROUP: [await this.group(), { online: others.sort(), isShared: !this.hasUnshared }],
+      GROUP: [
+        await this.group(),
+        { isKnown: true, online: others.sort(), isShared: !this.hasUnshared, isReceiving: false }
+      ],
       STATUS: [
         [state, warnings],
         ['up', []]

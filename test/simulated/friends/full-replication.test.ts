@@ -1,8 +1,10 @@
+import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import { agree } from '../../../src/entry/agree.ts'
 import { deleteDoc, syncDoc } from '../../../src/entry/yjs.ts'
 import { Cluster, type ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
+import { twoTabs } from '../scenarios/two-tabs.ts'
 import { Friend, listOf } from './friend.ts'
 
 const minuteMs = 60_000
@@ -69,7 +71,7 @@ test('an edit on a link that has died in silence is never called shared', async 
   const group = await ada.ask(async peer => peer.group())
   const told: boolean[] = []
   group.subscribe(({ isShared }) => told.push(isShared))
-  expect(group.snapshot()).toEqual({ online: [ben.id, cy.id], isShared: true })
+  expect(group.snapshot()).toMatchObject({ online: [ben.id, cy.id], isShared: true })
   cluster.network.isolate(ada.id, true)
   await ada.edit('add', 'map')
   expect(told).toEqual([true, false])
@@ -79,6 +81,33 @@ test('an edit on a link that has died in silence is never called shared', async 
   cluster.network.reconnect(ada.id)
   expect(await cluster.runUntil(() => group.snapshot().isShared)).toBe(true)
   expect([ben, cy].some(({ id }) => cluster.keys(id).length === 2)).toBe(true)
+})
+
+test('a newcomer is receiving until she has the whole list', async () => {
+  const { cluster, ada } = await trio({ network: { delayMaxMs: 200 } })
+  for (let item = 1; item < 200; item++) await ada.edit('add', `item-${item}`)
+  const dee = await new Friend(cluster).open()
+  const group = await dee.ask(async peer => peer.group())
+  cluster.network.introduce(cluster.peers)
+  expect(await cluster.runUntil(() => group.snapshot().online.length > 0)).toBe(true)
+  expect(group.snapshot().isReceiving).toBe(true)
+  expect(await cluster.runUntil(() => !group.snapshot().isReceiving)).toBe(true)
+  expect(cluster.keys(dee.id)).toHaveLength(200)
+})
+
+test('a tab goes on following the group after it takes over the peer', async () => {
+  const { cluster, server, host, tabs } = await twoTabs()
+  const group = (await tabs.follower.tab.created).group()
+  group.subscribe(() => undefined)
+  expect(group.snapshot().isKnown).toBe(false)
+  await cluster.run(1000)
+  expect(group.snapshot()).toMatchObject({ isKnown: true, online: [server], isShared: true })
+  tabs.leader.tab.close('close')
+  await cluster.run(5000)
+  cluster.network.isolate(host.peer)
+  cluster.time.watch(tabs.follower.carts.put('mine', ['tea']))
+  await cluster.run(minuteMs)
+  expect(group.snapshot()).toMatchObject({ online: [], isShared: false })
 })
 
 test('forget keeps an edit that nobody else has, and waits for no absent member', async () => {
@@ -102,7 +131,7 @@ test('the last holder of an edit cannot forget it, after the other holder has', 
   await cluster.run(1000)
   await ben.ask(peer => peer.forget())
   await cluster.run(5000)
-  expect(await ada.group()).toEqual({ online: [], isShared: false })
+  expect(await ada.group()).toMatchObject({ online: [], isShared: false })
   await expect(ada.ask(peer => peer.forget())).rejects.toThrow(/another member is online/)
   await meet(cluster, cy)
   expect([cy.shownIds, (await ada.group()).isShared]).toEqual([['map', 'tent'], true])
@@ -121,7 +150,7 @@ test('an import is not shared until another member has it', async () => {
   const { cluster, ada, ben } = await trio()
   cluster.partition(...cluster.peers.map(peer => [peer]))
   await ada.edit('add', 'map')
-  const backup = await ada.ask(peer => Array.fromAsync(peer.export()))
+  const backup = await ada.ask(peer => Readable.from(peer.export()).toArray())
   ada.close()
   await cluster.run(minuteMs)
   await ben.ask(peer => peer.import(backup))
