@@ -177,10 +177,7 @@ async function joined(
 ): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
-  const timer = setTimeout(
-    () => over.abort(nobody([...join, ...relays], timeoutMs)),
-    timerDelay(timeoutMs)
-  )
+  const timer = setTimeout(() => over.abort(nobody(join, relays, timeoutMs)), timerDelay(timeoutMs))
   const refuse = (): void =>
     over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
   if (terminal.interrupted.aborted) refuse()
@@ -232,10 +229,17 @@ function isUsable(member: MemberInfo): boolean {
   )
 }
 
-function nobody(join: readonly string[], timeoutMs: number): StoreError {
+function nobody(
+  peers: readonly string[],
+  relays: readonly string[],
+  timeoutMs: number
+): StoreError {
+  const join = [...peers, ...relays]
+  const question =
+    relays.length === 0 ? 'Is one running there?' : 'Is a member online, and is the relay running?'
   return new StoreError(
     'ERR_NETWORK',
-    `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. Is one running there?`,
+    `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. ${question}`,
     {
       details: { join, timeoutMs }
     }

@@ -48,7 +48,7 @@ export function inviteOf(secret: string, options: InviteOptions): Invite {
  * Reads the invite of a link, or of its fragment. Returns `undefined` if the link has none. Line
  * breaks in the link and punctuation after it do no harm.
  *
- * @throws `ERR_INVITE` if the link is cut short or damaged. The error quotes nothing of the link.
+ * @throws `ERR_INVITE` if the link is cut short or damaged, with a message that quotes none of it
  * @example const invite = readInvite(location.hash) ?? createInvite({ relays: 'https://relay.example' })
  */
 export function readInvite(link: string | URL): Invite | undefined {
