@@ -28,9 +28,9 @@ import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { indexedKeys } from '../partition/index-rows.ts'
-import { ownersOf, partitionOfKey, positionOf } from '../partition/routing.ts'
+import { isFullReplica, ownersOf, partitionOfKey, positionOf } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
-import { withoutBuried } from '../replica/buried-writes.ts'
+import { takenOf, withoutBuried } from '../replica/buried-writes.ts'
 import { gravesIn } from '../replica/grave-rows.ts'
 import { graveRange, markBytes, markOf } from '../replica/grave-keys.ts'
 import type { Graves } from '../replica/graves.ts'
@@ -230,8 +230,10 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
         : []
     const [key = known] = indexedKeys(rows ?? [])
     if (key === undefined) return rows !== undefined
+    // The watches of a full replica follow its own feed, and only a tombstone shows up there.
+    const bury = isFullReplica(this.parts.routing) ? takenOf : withoutBuried
     return yield* this.parts.replica.update(key, row => {
-      const record = row && withoutBuried(row.record, [tombstone])
+      const record = row && bury(row.record, [tombstone])
       if (row === undefined || record === undefined || record === row.record) return { row }
       if (record.siblings.length > 0) return { row: { ...row, record } }
       return {
