@@ -302,9 +302,9 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'the command erases a user whose deletes'
     ],
     [
-      'cannot get a ticket for a device that is connected as another user',
+      "cannot take anything from another user's device by a ticket for its id",
       'nodejs/session/handler.test.ts',
-      'no user gets a ticket for the connected device'
+      'a ticket for its id takes nothing from it'
     ],
     [
       'cannot get tickets for more than a bounded number of devices',
@@ -481,6 +481,16 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'cannot use a hello as its own',
       'nodejs/store/hello-seal.test.ts',
       'is invalid when another peer replays it, or when it was altered'
+    ],
+    [
+      'cannot introduce a stranger, [if it is no member](#a-relay-that-is-no-member)',
+      'nodejs/relay/network.test.ts',
+      'cannot make a peer dial somebody who lacks a voucher'
+    ],
+    [
+      'cannot displace a peer at another relay',
+      'nodejs/relay/server.test.ts',
+      'but not by what it signed for another relay'
     ]
   ],
   'A page of another site': [
