@@ -28,6 +28,13 @@ export interface Contradiction {
 
 /** The cases are listed under the earlier release, whose promise cannot be kept. */
 export const contradictions: Readonly<Record<string, readonly Contradiction[]>> = {
+  '5009066': [
+    {
+      change: "The unexported type of a team's collections lets generic hooks of 0.5.0 compile.",
+      advice: /generic in its rules/,
+      excuses: { check: 'signatures', finding: /^TeamCollections: read:/ }
+    }
+  ],
   '1176e24': [
     {
       change: 'The unexported type of `mesh.teams` also takes a model.',
