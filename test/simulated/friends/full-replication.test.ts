@@ -83,6 +83,20 @@ test('an edit on a link that has died in silence is never called shared', async 
   expect([ben, cy].some(({ id }) => cluster.keys(id).length === 2)).toBe(true)
 })
 
+test('a reload remembers whether anybody else has her edits', async () => {
+  const { cluster, ada, ben, cy } = await trio()
+  for (const friend of [ada, ben, cy]) friend.close()
+  await ada.open()
+  expect((await ada.group()).isShared).toBe(true)
+  await ada.edit('add', 'map')
+  // Otherwise the outbox would write the edit again after the reload.
+  await cluster.run(minuteMs)
+  ada.close()
+  await ada.open()
+  await cluster.run(minuteMs)
+  expect((await ada.group()).isShared).toBe(false)
+})
+
 test('a newcomer is receiving until she has the whole list', async () => {
   const { cluster, ada } = await trio({ network: { delayMaxMs: 200 } })
   for (let item = 1; item < 200; item++) await ada.edit('add', `item-${item}`)

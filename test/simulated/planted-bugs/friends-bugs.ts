@@ -19,7 +19,7 @@ export const friendsBugs: readonly PlantedBug[] = [
     file: 'protocol/serverless/unshared-writes.ts',
     find: 'this.missed = Number(wasDirty)',
     replace: 'this.missed = 0',
-    foundBy: friends
+    foundBy: 'simulated/friends/full-replication.test.ts'
   },
   {
     name: 'orphan-passes-for-received',
