@@ -431,7 +431,7 @@ describe('the declarations of', () => {
   const entries = Object.entries(exports).filter(
     ([path]) => !path.endsWith('.json') && !path.startsWith('./carried/')
   )
-  const needsNodejsTypes = ['./better-auth', './http', './level', './server']
+  const needsNodejsTypes = ['./better-auth', './http', './level', './relay', './server']
   const resolutions = { 'Node.js': ['--module', 'nodenext'], 'a bundler': ['--module', 'preserve'] }
 
   // Each entry is compiled alone, because a library that one of them names is there for all.

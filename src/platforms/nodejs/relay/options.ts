@@ -1,4 +1,5 @@
 /** The options of `startRelay`, their defaults and their checks. */
+/// <reference types="node" preserve="true" />
 import type { Server } from 'node:http'
 import { addressBytesMax, joinAddressesMax } from '../../../core/limits.ts'
 import { proxiesOption } from '../../../store/input/proxies.ts'
