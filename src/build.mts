@@ -33,7 +33,7 @@ rmSync('dist', { recursive: true, force: true })
 execSync('tsc -p src --noCheck', { stdio: 'inherit' })
 await buildPage()
 chmodSync('dist/cli/main.js', 0o755)
-cpSync('src/protocol/wire/wire.proto', 'dist/protocol/wire/wire.proto')
+cpSync('src/dynamo/protocol/wire/wire.proto', 'dist/dynamo/protocol/wire/wire.proto')
 for (const file of globSync('dist/adapters/**/*.{js,d.ts}')) importCopiesIn(file)
 for (const [library, patterns] of Object.entries(carried)) copy(library, patterns)
 

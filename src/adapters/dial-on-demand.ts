@@ -5,10 +5,10 @@
  * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as
  * the port allows, and the sender is notified.
  */
-import { Writer } from '../core/bytes/codec.ts'
-import type { PeerId } from '../core/identifiers.ts'
-import { dialsMax, parcelsMax } from '../core/limits.ts'
-import type { Lane } from '../ports/network.ts'
+import { Writer } from '../dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../dynamo/core/identifiers.ts'
+import { dialsMax, parcelsMax } from '../dynamo/core/limits.ts'
+import type { Lane } from '../dynamo/ports/network.ts'
 
 export interface DialOnDemandParts {
   /** Resolves once the peer is connected; rejects when it cannot be reached. */

@@ -3,18 +3,18 @@
  * exit code. The only place that catches everything: an error reaches people as a sentence, never
  * as a stack trace.
  */
-import { trackAuthors, writingAs, type Via } from '../support/write-author.ts'
+import { trackAuthors, writingAs, type Via } from '../store/support/write-author.ts'
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
-import { parseInvocation, usageError } from './invocation/arguments.ts'
-import type { Command } from './invocation/command.ts'
-import { suggestion } from '../core/text/did-you-mean.ts'
-import { printableJson } from '../support/escape.ts'
-import { exitCode, exitCodeOf, interruptedCode } from './outcome/exit-code.ts'
+import { parseInvocation, usageError } from './shell/invocation/arguments.ts'
+import type { Command } from './shell/invocation/command.ts'
+import { suggestion } from '../dynamo/core/text/did-you-mean.ts'
+import { printableJson } from '../store/support/escape.ts'
+import { exitCode, exitCodeOf, interruptedCode } from './shell/outcome/exit-code.ts'
 import { toStoreError } from '../platforms/nodejs/control/plain-error.ts'
-import { failureJson, failureText } from './outcome/failure.ts'
-import { commandHelp, programHelp, type Floor } from './invocation/help.ts'
-import { BrokenPipe, processTerminal, type Terminal } from './terminal/terminal.ts'
+import { failureJson, failureText } from './shell/outcome/failure.ts'
+import { commandHelp, programHelp, type Floor } from './shell/invocation/help.ts'
+import { BrokenPipe, processTerminal, type Terminal } from './shell/terminal/terminal.ts'
 
 type Loaders = Readonly<Record<string, () => Promise<Command>>>
 

@@ -1,7 +1,7 @@
 /**
  * The few assertions that the conformance suites need, so that they run under any test framework.
  */
-import { isStoreError, type ErrorCode, type StoreError } from '../core/errors.ts'
+import { isStoreError, type ErrorCode, type StoreError } from '../dynamo/core/errors.ts'
 
 /** Throws an error that says `what` unless `condition` holds. */
 export function expectTrue(condition: boolean, what: string): asserts condition {

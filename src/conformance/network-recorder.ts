@@ -1,7 +1,7 @@
 /** Handlers for the network suite: they record a network's events and can wait for them. */
-import { toHex } from '../core/bytes/bytes.ts'
-import type { PeerId } from '../core/identifiers.ts'
-import type { Admission, Lane, NetworkHandlers, Refusal } from '../ports/network.ts'
+import { toHex } from '../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../dynamo/core/identifiers.ts'
+import type { Admission, Lane, NetworkHandlers, Refusal } from '../dynamo/ports/network.ts'
 
 export type NetworkEvent =
   | { readonly type: 'connected'; readonly peer: PeerId }

@@ -12,11 +12,11 @@
  * The port allows a network to lose messages. On the quiet connections of this suite none may be
  * lost, or nothing could be checked.
  */
-import { prng } from '../core/prng.ts'
-import { equalBytes } from '../core/bytes/bytes.ts'
-import { frameBytesMax } from '../core/limits.ts'
-import { isStoreError } from '../core/errors.ts'
-import type { Lane, Network } from '../ports/network.ts'
+import { prng } from '../dynamo/core/prng.ts'
+import { equalBytes } from '../dynamo/core/bytes/bytes.ts'
+import { frameBytesMax } from '../dynamo/core/limits.ts'
+import { isStoreError } from '../dynamo/core/errors.ts'
+import type { Lane, Network } from '../dynamo/ports/network.ts'
 import { expectSame, expectTrue } from './assertions.ts'
 import { NetworkRecorder, type RecorderOptions } from './network-recorder.ts'
 

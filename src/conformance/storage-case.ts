@@ -1,5 +1,5 @@
 /** What a case of the storage suite works on, and how it is registered. */
-import type { Storage } from '../ports/storage.ts'
+import type { Storage } from '../dynamo/ports/storage.ts'
 
 /** A storage location, with hooks to manipulate it from outside. */
 export interface StorageUnderTest {

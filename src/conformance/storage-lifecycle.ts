@@ -2,7 +2,7 @@
  * The part of the storage suite about the storage as a whole: opening and closing, accounting,
  * damage and formats.
  */
-import type { Storage, StorageRow } from '../ports/storage.ts'
+import type { Storage, StorageRow } from '../dynamo/ports/storage.ts'
 import { expectError, expectSame, expectTrue } from './assertions.ts'
 import type { RegisterCase } from './storage-case.ts'
 import {

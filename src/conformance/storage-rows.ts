@@ -1,9 +1,9 @@
 /**
  * The part of the storage suite about rows: reading, writing and scanning them.
  */
-import { valueBytesMax } from '../core/limits.ts'
-import { prng } from '../core/prng.ts'
-import type { ScanRange, Storage } from '../ports/storage.ts'
+import { valueBytesMax } from '../dynamo/core/limits.ts'
+import { prng } from '../dynamo/core/prng.ts'
+import type { ScanRange, Storage } from '../dynamo/ports/storage.ts'
 import { expectSame, expectTrue } from './assertions.ts'
 import type { RegisterCase } from './storage-case.ts'
 import { bytesOf, collect, del, models, numbered, put, readOne, textOf } from './storage-tools.ts'

@@ -2,9 +2,9 @@
  * Helpers of the storage suite: shorthands for rows, and a randomised test against a plain map as
  * model.
  */
-import { compareBytes, equalBytes, toHex } from '../core/bytes/bytes.ts'
-import type { Prng } from '../core/prng.ts'
-import type { ScanRange, Storage, StorageOperation, StorageRow } from '../ports/storage.ts'
+import { compareBytes, equalBytes, toHex } from '../dynamo/core/bytes/bytes.ts'
+import type { Prng } from '../dynamo/core/prng.ts'
+import type { ScanRange, Storage, StorageOperation, StorageRow } from '../dynamo/ports/storage.ts'
 import { expectSame, expectTrue } from './assertions.ts'
 import type { StorageUnderTest } from './storage-case.ts'
 

@@ -3,16 +3,16 @@
  *
  * @packageDocumentation
  */
-export { actionGrants, actionsOf, serveActions } from '../bindings/actions/calls.ts'
-export { defineAction, refuse } from '../bindings/actions/definition.ts'
-export { operateActions, type OperatedPeer } from '../bindings/actions/operator.ts'
+export { actionGrants, actionsOf, serveActions } from '../app/actions/calls.ts'
+export { defineAction, refuse } from '../app/actions/definition.ts'
+export { operateActions, type OperatedPeer } from '../app/actions/operator.ts'
 export type {
   ActionDefinition,
   ActionDefinitions,
   Applying,
   Deciding,
   Refusal
-} from '../bindings/actions/definition.ts'
+} from '../app/actions/definition.ts'
 export type {
   ActionAnswer,
   ActionFailure,
@@ -26,4 +26,4 @@ export type {
   SentAction,
   ServeOptions,
   StuckAction
-} from '../bindings/actions/types.ts'
+} from '../app/actions/types.ts'

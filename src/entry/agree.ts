@@ -3,4 +3,4 @@
  *
  * @packageDocumentation
  */
-export { agree, type AgreeOptions } from '../bindings/agree/agree.ts'
+export { agree, type AgreeOptions } from '../app/agree/agree.ts'

@@ -8,6 +8,6 @@ export {
   dynameshAdapter,
   type AccountsOptions,
   type AccountsServer
-} from '../bindings/accounts/adapter.ts'
-export { submitForm, type FormAnswer, type FormAuth } from '../bindings/accounts/forms.ts'
-export { strictPasswords } from '../bindings/accounts/strict-passwords.ts'
+} from '../integrations/better-auth/adapter.ts'
+export { submitForm, type FormAnswer, type FormAuth } from '../integrations/better-auth/forms.ts'
+export { strictPasswords } from '../integrations/better-auth/strict-passwords.ts'

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 import { rebuilding } from '../adapters/indexeddb/earlier-releases/rebuilding.ts'
-import { rowMigration } from '../store/disk/earlier-releases/row-migration.ts'
+import { rowMigration } from '../store/engine/disk/earlier-releases/row-migration.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'

@@ -16,11 +16,11 @@ export type {
   Network,
   NetworkHandlers,
   WantedPeer
-} from '../ports/network.ts'
+} from '../dynamo/ports/network.ts'
 export type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../ports/storage.ts'
+} from '../dynamo/ports/storage.ts'

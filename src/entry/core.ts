@@ -3,7 +3,7 @@
  * randomness, no I/O; the same answers in every engine. Use it to compute who owns a key, to study
  * the ring, or to merge records outside of a store.
  */
-import type * as records from '../core/versions/record.ts'
+import type * as records from '../dynamo/core/versions/record.ts'
 
 export {
   isPartitionCount,
@@ -11,19 +11,24 @@ export {
   partitionOf,
   position,
   positionBytes
-} from '../core/ring/position.ts'
-export { partsOf } from '../core/ring/two-part-key.ts'
-export { createRing, type Ring, type RingMember, type RingOptions } from '../core/ring/ring.ts'
+} from '../dynamo/core/ring/position.ts'
+export { partsOf } from '../dynamo/core/ring/two-part-key.ts'
+export {
+  createRing,
+  type Ring,
+  type RingMember,
+  type RingOptions
+} from '../dynamo/core/ring/ring.ts'
 export {
   type PartitionMove,
   ringChange,
   type RingChange,
   type RingHealth,
   type Spread
-} from '../core/ring/change-plan.ts'
+} from '../dynamo/core/ring/change-plan.ts'
 
-export { compareDots, type Dot, formatDot } from '../core/versions/dot.ts'
-export { type VectorEntry, type VersionVector } from '../core/versions/version-vector.ts'
+export { compareDots, type Dot, formatDot } from '../dynamo/core/versions/dot.ts'
+export { type VectorEntry, type VersionVector } from '../dynamo/core/versions/version-vector.ts'
 export {
   type CausalContext,
   covers,
@@ -31,18 +36,23 @@ export {
   equalContexts,
   joinContexts,
   withDots
-} from '../core/versions/causal-context.ts'
-export { compareRecords, descends } from '../core/versions/order.ts'
-export { emptyRecord, isDeleted, maximalSiblings, mergeRecords } from '../core/versions/record.ts'
-export { putSibling } from '../core/versions/puts.ts'
-export { withDot } from '../core/versions/coordinated-puts.ts'
-export { recordHash } from '../core/versions/record-hash.ts'
+} from '../dynamo/core/versions/causal-context.ts'
+export { compareRecords, descends } from '../dynamo/core/versions/order.ts'
+export {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  mergeRecords
+} from '../dynamo/core/versions/record.ts'
+export { putSibling } from '../dynamo/core/versions/puts.ts'
+export { withDot } from '../dynamo/core/versions/coordinated-puts.ts'
+export { recordHash } from '../dynamo/core/versions/record-hash.ts'
 /** One of the concurrent values of a key. */
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>
 /** Everything known about a key. Never changed in place. */
 export type StoredRecord<Value extends records.ValueSize = Uint8Array> = records.StoredRecord<Value>
 // oxlint-disable-next-line typescript/no-deprecated -- earlier programs import it
-export { nextDot } from '../core/versions/next-dot.ts'
+export { nextDot } from '../dynamo/core/versions/next-dot.ts'
 
 export {
   type Actor,
@@ -52,7 +62,7 @@ export {
   type ReplicaId,
   replicaOf,
   type RequestId
-} from '../core/identifiers.ts'
+} from '../dynamo/core/identifiers.ts'
 export {
   type ErrorClass,
   type ErrorCode,
@@ -61,7 +71,7 @@ export {
   StoreError,
   type StoreErrorOptions,
   type WriteOutcome
-} from '../core/errors.ts'
+} from '../dynamo/core/errors.ts'
 export {
   keyBytesMax,
   membersMax,
@@ -70,9 +80,9 @@ export {
   replicasMax,
   siblingsMax,
   valueBytesMax
-} from '../core/limits.ts'
+} from '../dynamo/core/limits.ts'
 /**
  * @deprecated Import the bounds that are exported by name, like `keyBytesMax`. The others are
  * internal.
  */
-export * as limits from '../core/published-limits.ts'
+export * as limits from '../dynamo/core/published-limits.ts'

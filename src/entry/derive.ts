@@ -3,5 +3,5 @@
  *
  * @packageDocumentation
  */
-export { derive } from '../bindings/derive/derive.ts'
-export type { Derivation, DerivedRow, DeriveOptions, Groups } from '../bindings/derive/types.ts'
+export { derive } from '../app/derive/derive.ts'
+export type { Derivation, DerivedRow, DeriveOptions, Groups } from '../app/derive/types.ts'

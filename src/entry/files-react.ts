@@ -5,4 +5,4 @@
  */
 'use client'
 
-export { type ShownFile, useFile } from '../bindings/files/use-file.ts'
+export { type ShownFile, useFile } from '../integrations/react/use-file.ts'

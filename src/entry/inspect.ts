@@ -7,4 +7,4 @@ export {
   type InspectOptions,
   type PeerInspector,
   type ReplicaInfo
-} from '../store/operations/peer-inspector.ts'
+} from '../store/peer/operations/peer-inspector.ts'

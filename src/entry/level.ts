@@ -4,4 +4,4 @@
  */
 // The declarations of `abstract-level` use the types of Node.js, and do not ask for them.
 /// <reference types="node" preserve="true" />
-export { DynameshLevel, type DynameshLevelOptions } from '../bindings/level/level-database.ts'
+export { DynameshLevel, type DynameshLevelOptions } from '../integrations/level/level-database.ts'

@@ -3,12 +3,12 @@
  *
  * @packageDocumentation
  */
-import { openNodejsDevice } from '../bindings/files/nodejs-device.ts'
-import { openFilesOn } from '../bindings/files/files.ts'
-import type { Files, FilesOptions } from '../bindings/files/types.ts'
+import { openNodejsDevice } from '../app/files/nodejs-device.ts'
+import { openFilesOn } from '../app/files/files.ts'
+import type { Files, FilesOptions } from '../app/files/types.ts'
 
-export { fileUrl, isFileOf, type FileReference } from '../bindings/files/reference.ts'
-export type { Files, FilesOptions, FileView, UnsentFile, Uploads } from '../bindings/files/types.ts'
+export { fileUrl, isFileOf, type FileReference } from '../app/files/reference.ts'
+export type { Files, FilesOptions, FileView, UnsentFile, Uploads } from '../app/files/types.ts'
 
 /**
  * Opens the files of this device, and goes on uploading those that are unsent.

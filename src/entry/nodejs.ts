@@ -7,8 +7,8 @@ import '../platforms/nodejs/nodejs-version.ts'
 import { nodejsPlatform } from '../platforms/nodejs/platform.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
-import { PublicPeer } from '../store/peer.ts'
-import { startPeer } from '../store/service/start.ts'
+import { PublicPeer } from '../store/peer/peer.ts'
+import { startPeer } from '../store/peer/service/start.ts'
 
 export * from './public.ts'
 export { nodejsPlatform }

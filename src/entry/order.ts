@@ -13,4 +13,4 @@ export {
   type Placed,
   placeFor,
   placesFor
-} from '../bindings/order/order.ts'
+} from '../app/order/order.ts'

@@ -83,9 +83,14 @@ export type {
   ImportOptions,
   ImportResult
 } from '../store/api/device.ts'
-export type { MoveCount, MoveProgress } from '../protocol/machine/move-progress.ts'
-export type { PartitionMove, RingChange, RingHealth, Spread } from '../core/ring/change-plan.ts'
-export type { Role } from '../core/members/ticket.ts'
+export type { MoveCount, MoveProgress } from '../dynamo/protocol/machine/move-progress.ts'
+export type {
+  PartitionMove,
+  RingChange,
+  RingHealth,
+  Spread
+} from '../dynamo/core/ring/change-plan.ts'
+export type { Role } from '../dynamo/core/members/ticket.ts'
 export type {
   ExpireTicketsOptions,
   ExpireTicketsResult,
@@ -97,27 +102,27 @@ export type {
   TicketOptions,
   TicketSource
 } from '../store/api/access.ts'
-export type { Logger } from '../ports/logger.ts'
+export type { Logger } from '../dynamo/ports/logger.ts'
 export type { JoinFailure, Link } from '../store/api/status.ts'
-export type { ConnectionInfo, IceServer, Obstacle, RelayStatus } from '../ports/network.ts'
+export type { ConnectionInfo, IceServer, Obstacle, RelayStatus } from '../dynamo/ports/network.ts'
 export type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../ports/storage.ts'
+} from '../dynamo/ports/storage.ts'
 export {
   type ErrorClass,
   type ErrorCode,
   isStoreError,
   StoreError,
   type WriteOutcome
-} from '../core/errors.ts'
+} from '../dynamo/core/errors.ts'
 export { createSecret } from '../platforms/secret.ts'
 export { createInvite } from '../platforms/invite.ts'
-export { inviteLink, readInvite } from '../store/invite/invite.ts'
-export { readNamedInvite } from '../store/invite/named-invite.ts'
+export { inviteLink, readInvite } from '../store/engine/invite/invite.ts'
+export { readNamedInvite } from '../store/engine/invite/named-invite.ts'
 export type { Invite, InviteOptions, NamedInvite } from '../store/api/invite.ts'
 export {
   counter,
@@ -129,13 +134,13 @@ export {
   set,
   storedAs,
   text
-} from '../store/collections/data-types/data-types.ts'
+} from '../store/crdt/data-types.ts'
 export type { DataType, ValueOf } from '../store/api/data-types.ts'
-export { encrypted, type EncryptionKey } from '../store/collections/encrypted.ts'
+export { encrypted, type EncryptionKey } from '../store/peer/collections/encrypted.ts'
 export { asContext } from '../store/api/keys.ts'
 export type { Json } from '../store/api/json.ts'
-export type { Live } from '../support/live.ts'
-export { json } from '../store/collections/json-codec.ts'
+export type { Live } from '../store/support/live.ts'
+export { json } from '../store/peer/collections/json-codec.ts'
 export { memoryStorage } from '../adapters/memory/memory-storage.ts'
 export type { MisconductReport } from '../store/api/status.ts'
-export { type ReadableValue, readableValues } from '../store/operations/readable-values.ts'
+export { type ReadableValue, readableValues } from '../store/peer/operations/readable-values.ts'

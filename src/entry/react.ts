@@ -6,8 +6,8 @@
  */
 'use client'
 
-import type { CreatePeer, NamedPeerOptions } from '../bindings/react/page-peers.ts'
-import { usePeerFrom } from '../bindings/react/use-peer.ts'
+import type { CreatePeer, NamedPeerOptions } from '../integrations/react/page-peers.ts'
+import { usePeerFrom } from '../integrations/react/use-peer.ts'
 import type { Peer } from '../store/api/peer.ts'
 
 export {
@@ -21,9 +21,9 @@ export {
   useRefused,
   useStopped,
   useSyncState
-} from '../bindings/react/live-hooks.ts'
-export { useEdits } from '../bindings/react/use-rendered.ts'
-export { PeerProvider } from '../bindings/react/use-peer.ts'
+} from '../integrations/react/live-hooks.ts'
+export { useEdits } from '../integrations/react/use-rendered.ts'
+export { PeerProvider } from '../integrations/react/use-peer.ts'
 
 /** It is imported only when a peer starts, so that the hooks load no network code on a server. */
 const createPeer: CreatePeer = async options =>

@@ -3,13 +3,13 @@
  *
  * @packageDocumentation
  */
-export type { Edits } from '../bindings/rendered/edits.ts'
-export { renderedScript, takeRendered } from '../bindings/rendered/html.ts'
-export { liveRendered, type LiveRendered } from '../bindings/rendered/live-rendered.ts'
+export type { Edits } from '../app/rendered/edits.ts'
+export { renderedScript, takeRendered } from '../app/rendered/html.ts'
+export { liveRendered, type LiveRendered } from '../app/rendered/live-rendered.ts'
 export {
   renderedEntries,
   renderedEntry,
   type RenderedEntriesOptions,
   type RenderedEntryOptions
-} from '../bindings/rendered/read.ts'
+} from '../app/rendered/read.ts'
 export type { RenderedEntries, RenderedEntry } from '../store/api/rendered.ts'

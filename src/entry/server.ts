@@ -5,21 +5,21 @@
  * @packageDocumentation
  */
 export * from './nodejs.ts'
-import type { AnyServerOptions } from '../bindings/server/rules.ts'
-import { startServerOn } from '../bindings/server/start-server.ts'
-import type { AppServer, ServerOptions } from '../bindings/server/types.ts'
-import type { AppRules } from '../bindings/teams/rules.ts'
-import type { ServeUsersOptions, UserServer } from '../bindings/users/types.ts'
-import { serveUsersOn } from '../bindings/users/user-server.ts'
+import type { AnyServerOptions } from '../app/server/rules.ts'
+import { startServerOn } from '../app/server/start-server.ts'
+import type { AppServer, ServerOptions } from '../app/server/types.ts'
+import type { AppRules } from '../app/model/rules.ts'
+import type { ServeUsersOptions, UserServer } from '../app/members/erasure-types.ts'
+import { serveUsersOn } from '../app/erasure/user-server.ts'
 import { failStart } from '../platforms/nodejs/app/failed-start.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
 import type { Peer } from '../store/api/peer.ts'
-import { limitUserConnections } from '../store/operations/user-connections.ts'
-import { namesUnder } from '../store/operations/stored-names.ts'
+import { limitUserConnections } from '../store/peer/operations/user-connections.ts'
+import { namesUnder } from '../store/peer/operations/stored-names.ts'
 
-export { csvOf, type CsvOptions } from '../bindings/csv/write.ts'
-export type { StartingJobs, StartJobOptions } from '../bindings/actions/job-starts.ts'
+export { csvOf, type CsvOptions } from '../app/csv/write.ts'
+export type { StartingJobs, StartJobOptions } from '../app/actions/job-starts.ts'
 export type {
   BackgroundOptions,
   ChangedEntry,
@@ -27,12 +27,12 @@ export type {
   Jobs,
   JobTools,
   RunningJob
-} from '../bindings/jobs/types.ts'
-export type { BackupOptions } from '../bindings/backup/options.ts'
+} from '../app/jobs/types.ts'
+export type { BackupOptions } from '../app/server/backup/options.ts'
 export type { BackupStatus } from '../store/api/backup.ts'
-export type { AppBackup, AppServer, ServerOptions } from '../bindings/server/types.ts'
-export type { DerivedList } from '../bindings/derive/types.ts'
-export type { TeamServer } from '../bindings/teams/types.ts'
+export type { AppBackup, AppServer, ServerOptions } from '../app/server/types.ts'
+export type { DerivedList } from '../app/derive/types.ts'
+export type { TeamServer } from '../app/members/types.ts'
 export type {
   EraseOptions,
   ErasingTools,
@@ -40,7 +40,7 @@ export type {
   LeftTeam,
   ServeUsersOptions,
   UserServer
-} from '../bindings/users/types.ts'
+} from '../app/members/erasure-types.ts'
 
 /**
  * Starts the whole back end of an app: the store in a folder, its key, sessions, teams, files,

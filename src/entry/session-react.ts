@@ -5,14 +5,14 @@
  */
 'use client'
 
-import type { ActionDefinitions } from '../bindings/actions/definition.ts'
-import type { SessionView } from '../bindings/session/page-session.ts'
-import type { PageOptions } from '../bindings/session/types.ts'
-import { useSessionFrom } from '../bindings/session/use-session.ts'
+import type { ActionDefinitions } from '../app/actions/definition.ts'
+import type { SessionView } from '../app/session/page-session.ts'
+import type { PageOptions } from '../app/session/types.ts'
+import { useSessionFrom } from '../integrations/react/use-session.ts'
 import { openSession } from './session.ts'
 
-export type { SessionView } from '../bindings/session/page-session.ts'
-export { useProblems } from '../bindings/session/use-session.ts'
+export type { SessionView } from '../app/session/page-session.ts'
+export { useProblems } from '../integrations/react/use-session.ts'
 
 /**
  * The session of whoever is logged in. It follows logins and sign-outs in all tabs. All components

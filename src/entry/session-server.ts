@@ -7,11 +7,11 @@ import {
   sessionHandlerOn,
   type SessionHandler,
   type SessionHandlerOptions
-} from '../bindings/session/handler.ts'
+} from '../app/session/handler.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
-import { limitUserConnections } from '../store/operations/user-connections.ts'
+import { limitUserConnections } from '../store/peer/operations/user-connections.ts'
 
-export type { SessionHandler, SessionHandlerOptions } from '../bindings/session/handler.ts'
+export type { SessionHandler, SessionHandlerOptions } from '../app/session/handler.ts'
 
 /**
  * Returns a function from `Request` to `Response` that answers `openSession`. Throws `ERR_OPTIONS`.

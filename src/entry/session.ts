@@ -3,15 +3,15 @@
  *
  * @packageDocumentation
  */
-import type { ActionDefinitions } from '../bindings/actions/definition.ts'
-import { openSessionOn } from '../bindings/session/session.ts'
-import type { PageOptions, Session } from '../bindings/session/types.ts'
+import type { ActionDefinitions } from '../app/actions/definition.ts'
+import { openSessionOn } from '../app/session/session.ts'
+import type { PageOptions, Session } from '../app/session/types.ts'
 import { createPeer } from './browser-split.ts'
 import { openFiles } from './files.ts'
 
-export type { ActionProblem } from '../bindings/actions/types.ts'
-export type { FileProblem } from '../bindings/files/types.ts'
-export type { DocumentProblem } from '../bindings/parts/work.ts'
+export type { ActionProblem } from '../app/actions/types.ts'
+export type { FileProblem } from '../app/files/types.ts'
+export type { DocumentProblem } from '../app/runtime/work.ts'
 export type {
   LoginState,
   PageOptions,
@@ -20,7 +20,7 @@ export type {
   SessionProblem,
   ServerProblem,
   WriteProblem
-} from '../bindings/session/types.ts'
+} from '../app/session/types.ts'
 
 /**
  * Opens the data of the user who is logged in, and resolves to `undefined` if nobody is. Offline it

@@ -11,7 +11,7 @@
  *     cluster.partition([ada], [ben, cyd])
  *     await cluster.put(ada, 'cart', 'milk', { quorum: 1 })
  */
-export { simulate } from '../simulation/run/simulate.ts'
+export { simulate } from '../simulation/simulate.ts'
 export type {
   SimulationOptions,
   SimulationResult,
@@ -28,7 +28,7 @@ export {
   type GetAnswer,
   type PutAnswer,
   type PutInput
-} from '../simulation/run/client-call.ts'
+} from '../simulation/cluster/client-call.ts'
 export { agreedRecord, divergences } from '../simulation/checks/convergence.ts'
 export {
   deviceFaultKinds,
@@ -42,7 +42,7 @@ export {
 export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'
 export type { FaultSelection, RunInput } from '../simulation/run/run-profile.ts'
-export { shrink, type ShrinkOptions, type ShrunkRun } from '../simulation/run/shrink.ts'
+export { shrink, type ShrinkOptions, type ShrunkRun } from '../simulation/shrink.ts'
 export {
   addTotals,
   excusedPrefix,
@@ -65,5 +65,5 @@ export {
 export type { PeerProfile } from '../simulation/cluster/peer-parts.ts'
 export type { SimulatedPeer } from '../simulation/cluster/simulated-peer.ts'
 export type { DiskDelays, SimulatedStorage } from '../simulation/cluster/simulated-storage.ts'
-export type { Trace } from '../simulation/run/trace.ts'
+export type { Trace } from '../simulation/cluster/trace.ts'
 export type { VirtualTime } from '../simulation/cluster/virtual-time.ts'

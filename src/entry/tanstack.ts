@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { dynameshOptions } from '../bindings/tanstack/options.ts'
+export { dynameshOptions } from '../integrations/tanstack/options.ts'
 export type {
   Row,
   RowError,
@@ -12,4 +12,4 @@ export type {
   RowsConfig,
   RowsState,
   RowsUtils
-} from '../bindings/tanstack/types.ts'
+} from '../integrations/tanstack/types.ts'

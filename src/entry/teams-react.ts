@@ -5,11 +5,11 @@
  */
 'use client'
 
-export { useHistory } from '../bindings/history/use-history.ts'
-export { useTeamEdits, type TeamEdits } from '../bindings/teams/use-team-edits.ts'
+export { useHistory } from '../integrations/react/use-history.ts'
+export { useTeamEdits, type TeamEdits } from '../integrations/react/use-team-edits.ts'
 export {
   useMembers,
   useSpace,
   useTeams,
   type UseTeamsOptions
-} from '../bindings/teams/use-teams.ts'
+} from '../integrations/react/use-teams.ts'

@@ -3,14 +3,14 @@
  *
  * @packageDocumentation
  */
-import { keepHistories } from '../bindings/jobs/background.ts'
-import type { AppRules } from '../bindings/teams/rules.ts'
-import { serveTeamsOn } from '../bindings/teams/team-server.ts'
-import type { ServeTeamsOptions, TeamServer } from '../bindings/teams/types.ts'
+import { keepHistories } from '../app/jobs/background.ts'
+import type { AppRules } from '../app/model/rules.ts'
+import { serveTeamsOn } from '../app/teams/team-server.ts'
+import type { ServeTeamsOptions, TeamServer } from '../app/members/types.ts'
 import type { Peer } from '../store/api/peer.ts'
-import { namesUnder } from '../store/operations/stored-names.ts'
+import { namesUnder } from '../store/peer/operations/stored-names.ts'
 
-export type { ServeTeamsOptions, TeamServer, TeamSummary } from '../bindings/teams/types.ts'
+export type { ServeTeamsOptions, TeamServer, TeamSummary } from '../app/members/types.ts'
 
 /**
  * Keeps the teams of an app, until it is stopped or the peer is. Give its `grantsOf` to your login,

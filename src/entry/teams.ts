@@ -3,17 +3,17 @@
  *
  * @packageDocumentation
  */
-export { historyOf, type EntryHistory } from '../bindings/history/read.ts'
+export { historyOf, type EntryHistory } from '../app/history/read.ts'
 export type {
   ChangeOrigin,
   HistoryLine,
   HistoryOptions,
   HistoryState,
   ReadHistoryOptions
-} from '../bindings/history/types.ts'
-export type { Via } from '../support/write-author.ts'
-export { collectionsOf } from '../bindings/model/collections.ts'
-export { defineModel } from '../bindings/model/define-model.ts'
+} from '../app/model/history-types.ts'
+export type { Via } from '../store/support/write-author.ts'
+export { collectionsOf } from '../app/model/collections.ts'
+export { defineModel } from '../app/model/define-model.ts'
 export type {
   Asking,
   Change,
@@ -23,20 +23,20 @@ export type {
   ModelDeclaration,
   RoleLimits,
   SharedTexts
-} from '../bindings/model/types.ts'
-export type { Space, SpaceBounds, SpaceState } from '../bindings/space/types.ts'
-export type { Access, Verb } from '../bindings/teams/access.ts'
-export { authorOf, ownId, userGroup } from '../bindings/teams/ids.ts'
-export { teamsOf, type TeamSession } from '../bindings/teams/page.ts'
-export type { TeamRefusal } from '../bindings/teams/refusals.ts'
-export { defineTeams } from '../bindings/teams/rules.ts'
+} from '../app/model/types.ts'
+export type { Space, SpaceBounds, SpaceState } from '../app/model/quota-types.ts'
+export type { Access, Verb } from '../app/model/access.ts'
+export { authorOf, ownId, userGroup } from '../app/model/ids.ts'
+export { teamsOf, type TeamSession } from '../app/teams/page.ts'
+export type { TeamRefusal } from '../app/model/refusals.ts'
+export { defineTeams } from '../app/model/rules.ts'
 export type {
   AppRules,
   RoleOf,
   RoleRules,
   TeamCollectionOf,
   TeamRules
-} from '../bindings/teams/rules.ts'
+} from '../app/model/rules.ts'
 export type {
   EarlyTeamOf,
   Invitation,
@@ -51,5 +51,5 @@ export type {
   TeamOf,
   Teams,
   TeamsState
-} from '../bindings/teams/types.ts'
-export { guestPass } from '../bindings/teams/invitations.ts'
+} from '../app/members/types.ts'
+export { guestPass } from '../app/teams/invitations.ts'

@@ -3,13 +3,13 @@
  *
  * @packageDocumentation
  */
-import type { ActionDefinitions } from '../bindings/actions/definition.ts'
-import type { AppRules } from '../bindings/teams/rules.ts'
-import { testAppOn, type TestApp, type TestAppOptions } from '../bindings/teams/test-app.ts'
+import type { ActionDefinitions } from '../app/actions/definition.ts'
+import type { AppRules } from '../app/model/rules.ts'
+import { testAppOn, type TestApp, type TestAppOptions } from '../app/testing/test-app.ts'
 import { testCluster } from '../platforms/testing/test-cluster.ts'
-import { namesUnder } from '../store/operations/stored-names.ts'
+import { namesUnder } from '../store/peer/operations/stored-names.ts'
 
-export type { TestApp, TestAppOptions, TestUser } from '../bindings/teams/test-app.ts'
+export type { TestApp, TestAppOptions, TestUser } from '../app/testing/test-app.ts'
 export {
   testCluster,
   type TestCluster,

@@ -6,4 +6,4 @@
  */
 'use client'
 
-export { type OpenDoc, useDoc, type UseDocOptions } from '../bindings/yjs/use-doc.ts'
+export { type OpenDoc, useDoc, type UseDocOptions } from '../integrations/yjs/use-doc.ts'

@@ -3,6 +3,6 @@
  *
  * @packageDocumentation
  */
-export type { DocAwareness } from '../bindings/yjs/awareness.ts'
-export { deleteDoc, syncDoc } from '../bindings/yjs/sync-doc.ts'
-export type { DocOptions, DocStatus, SyncedDoc } from '../bindings/yjs/synced-doc.ts'
+export type { DocAwareness } from '../integrations/yjs/awareness.ts'
+export { deleteDoc, syncDoc } from '../integrations/yjs/sync-doc.ts'
+export type { DocOptions, DocStatus, SyncedDoc } from '../integrations/yjs/synced-doc.ts'

@@ -1,6 +1,6 @@
 /** The one call on invites that needs the system's randomness. */
 import type { Invite, InviteOptions } from '../store/api/invite.ts'
-import { inviteOf } from '../store/invite/invite.ts'
+import { inviteOf } from '../store/engine/invite/invite.ts'
 import { createSecret } from './secret.ts'
 
 /**

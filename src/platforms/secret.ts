@@ -1,6 +1,6 @@
 /** What both entry points offer for the secret of a cluster. */
 import { systemRandom } from '../adapters/system/system-random.ts'
-import { newSecret } from '../store/input/secret.ts'
+import { newSecret } from '../store/engine/input/secret.ts'
 
 /**
  * A new secret for a cluster: 125 random bits as 29 characters that can be read out. Give the same

@@ -8,11 +8,16 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
-import { pageCodec } from '../../src/bindings/actions/inbox-value.ts'
-import { newId } from '../../src/bindings/actions/stored.ts'
+import { pageCodec } from '../../src/app/actions/inbox-value.ts'
+import { newId } from '../../src/app/actions/stored.ts'
 import { defineAction, serveActions } from '../../src/entry/actions.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
-import { inboxGroupOf, inboxGroups, inboxList, senderOf } from '../../src/support/action-keys.ts'
+import {
+  inboxGroupOf,
+  inboxGroups,
+  inboxList,
+  senderOf
+} from '../../src/store/support/action-keys.ts'
 
 const { values } = parseArgs({
   options: {

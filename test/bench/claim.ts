@@ -4,10 +4,10 @@
  *
  * Sums and worst cases are over sets of peer names (12 unless told otherwise). Q=1024, N=3.
  */
-import { assignOwners } from '../../src/core/ring/assignment.ts'
-import { capacityBounds, type CapacityBounds } from '../../src/core/ring/capacity.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { checkedMembers, checkedOptions } from '../../src/core/ring/ring-options.ts'
+import { assignOwners } from '../../src/dynamo/core/ring/assignment.ts'
+import { capacityBounds, type CapacityBounds } from '../../src/dynamo/core/ring/capacity.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import { checkedMembers, checkedOptions } from '../../src/dynamo/core/ring/ring-options.ts'
 import {
   claimChanges,
   claimProblems,

@@ -9,10 +9,10 @@
  * byte moved.
  */
 import { parseArgs } from 'node:util'
-import { Writer } from '../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { valueBytes } from '../../src/core/versions/record.ts'
-import { type Message, writeMessage } from '../../src/protocol/wire/messages.ts'
+import { Writer } from '../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import { valueBytes } from '../../src/dynamo/core/versions/record.ts'
+import { type Message, writeMessage } from '../../src/dynamo/protocol/wire/messages.ts'
 import { type Cluster, simulateCluster } from '../../src/simulation/cluster/cluster.ts'
 
 const { values } = parseArgs({

@@ -8,20 +8,20 @@
  */
 import { parseArgs } from 'node:util'
 import { ed25519Identity, ed25519Verifier } from '../../src/adapters/identity/ed25519-identity.ts'
-import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
-import type { PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
-import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/limits.ts'
+import { encodeUtf8 } from '../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId, ReplicaId, RequestId } from '../../src/dynamo/core/identifiers.ts'
+import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/dynamo/core/limits.ts'
 import {
   encodeMember,
   signMember,
   type MemberRecord
-} from '../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../src/core/members/member-status.ts'
-import { emptyView } from '../../src/core/members/membership-view.ts'
-import { issueTicket, memberTerms } from '../../src/core/members/ticket.ts'
-import { prng } from '../../src/core/prng.ts'
-import { emptyContext } from '../../src/core/versions/causal-context.ts'
-import { MemberPeer } from '../../src/protocol/roles/member-peer.ts'
+} from '../../src/dynamo/core/members/member-record.ts'
+import type { MemberStatus } from '../../src/dynamo/core/members/member-status.ts'
+import { emptyView } from '../../src/dynamo/core/members/membership-view.ts'
+import { issueTicket, memberTerms } from '../../src/dynamo/core/members/ticket.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
+import { emptyContext } from '../../src/dynamo/core/versions/causal-context.ts'
+import { MemberPeer } from '../../src/dynamo/protocol/roles/member-peer.ts'
 
 const { values } = parseArgs({
   options: { members: { type: 'string', default: '60' }, joining: { type: 'string', default: '5' } }

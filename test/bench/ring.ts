@@ -6,8 +6,8 @@
  * the newcomer's fair share, a leave with what the leaver held: less cannot be moved. Milliseconds
  * are for this machine and only to be compared within one table.
  */
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { createRing, type RingMember } from '../../src/core/ring/ring.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import { createRing, type RingMember } from '../../src/dynamo/core/ring/ring.ts'
 import { printTable } from '../setup/table.ts'
 import { loadsOf, measure, type Candidate, type Measures, type Table } from './ring/measures.ts'
 import * as rivals from './ring/rivals.ts'

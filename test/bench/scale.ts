@@ -5,9 +5,9 @@
  */
 import { once } from 'node:events'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
-import { connectionsMaxNodejs, neighboursMaxNodejs } from '../../src/core/limits.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { createRing } from '../../src/core/ring/ring.ts'
+import { connectionsMaxNodejs, neighboursMaxNodejs } from '../../src/dynamo/core/limits.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import { createRing } from '../../src/dynamo/core/ring/ring.ts'
 import { countSuspicions } from './scale/suspicions.ts'
 import { ScaleRun, type ScalePhase } from './scale/scale.ts'
 

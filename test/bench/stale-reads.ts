@@ -4,8 +4,8 @@
  * 2, while two peers join a cluster of six and one leaves. In virtual time.
  */
 import { parseArgs } from 'node:util'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import { prng } from '../../src/core/prng.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../setup/cast.ts'
 

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { filesystemStorage } from '../../src/adapters/filesystem/filesystem-storage.ts'
 import { memoryStorage } from '../../src/adapters/memory/memory-storage.ts'
-import type { Storage } from '../../src/ports/storage.ts'
+import type { Storage } from '../../src/dynamo/ports/storage.ts'
 import { median } from '../setup/table.ts'
 
 const VALUE_BYTES = 200

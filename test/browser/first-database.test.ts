@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { encodeRow } from '../../src/adapters/rows/row-writing.ts'
 import { collect, put } from '../../src/conformance/storage-tools.ts'
 import { indexedDbStorage } from '../../src/entry/browser-split.ts'
-import type { Logger } from '../../src/ports/logger.ts'
+import type { Logger } from '../../src/dynamo/ports/logger.ts'
 import { removeDatabase, withDatabase } from './databases.ts'
 
 const ALL = { prefix: new Uint8Array() }

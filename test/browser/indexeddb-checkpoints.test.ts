@@ -14,9 +14,9 @@ import {
   readOne,
   textOf
 } from '../../src/conformance/storage-tools.ts'
-import { checkpointBytes } from '../../src/core/limits.ts'
-import { prng } from '../../src/core/prng.ts'
-import type { ScanRange, Storage } from '../../src/ports/storage.ts'
+import { checkpointBytes } from '../../src/dynamo/core/limits.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
+import type { ScanRange, Storage } from '../../src/dynamo/ports/storage.ts'
 import { flipStoredBit, removeDatabase, withDatabase } from './databases.ts'
 
 const ALL = { prefix: new Uint8Array() }

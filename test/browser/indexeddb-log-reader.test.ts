@@ -4,10 +4,10 @@ import { indexedDbStorage, leasedStorage } from '../../src/adapters/indexeddb/in
 import { LogReader } from '../../src/adapters/indexeddb/log-reader.ts'
 import { readOnlyRows } from '../../src/adapters/indexeddb/read-only-rows.ts'
 import { bytesOf, del, numbered, put, textOf } from '../../src/conformance/storage-tools.ts'
-import { checkpointBytes, idleCheckpointBytes } from '../../src/core/limits.ts'
-import { prng } from '../../src/core/prng.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { ScanRange, Storage } from '../../src/ports/storage.ts'
+import { checkpointBytes, idleCheckpointBytes } from '../../src/dynamo/core/limits.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
+import type { Clock } from '../../src/dynamo/ports/clock.ts'
+import type { ScanRange, Storage } from '../../src/dynamo/ports/storage.ts'
 import { removeDatabase, withDatabase } from './databases.ts'
 
 let name: string

@@ -4,8 +4,8 @@ import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage
 import type { StorageUnderTest } from '../../src/conformance/storage-case.ts'
 import { storageConformance } from '../../src/conformance/storage.ts'
 import { collect, put, readOne } from '../../src/conformance/storage-tools.ts'
-import type { StoreError } from '../../src/core/errors.ts'
-import type { Storage } from '../../src/ports/storage.ts'
+import type { StoreError } from '../../src/dynamo/core/errors.ts'
+import type { Storage } from '../../src/dynamo/ports/storage.ts'
 import { flipStoredBit, removeDatabase } from './databases.ts'
 
 const ALL = { prefix: new Uint8Array() }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { valueBytesMax } from '../../src/core/limits.ts'
+import { valueBytesMax } from '../../src/dynamo/core/limits.ts'
 import { createPeer } from '../../src/entry/browser.ts'
 
 /** Seven siblings of 1 MiB, of which six have rows of their own. */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { DynameshLevel } from '../../src/entry/level.ts'
 import { simulateCluster } from '../../src/entry/simulation.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
 
 test('a Level database works in a browser', async () => {
   const cluster = await simulateCluster({ peers: 1 })

@@ -3,9 +3,9 @@ import { libp2pNetwork, type Libp2pNetwork } from '../../src/adapters/libp2p/net
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
 import { browserTransports } from '../../src/adapters/libp2p/transports.browser.ts'
 import { NetworkRecorder } from '../../src/conformance/network-recorder.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Lane, NetworkHandlers } from '../../src/ports/network.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import type { Clock } from '../../src/dynamo/ports/clock.ts'
+import type { Lane, NetworkHandlers } from '../../src/dynamo/ports/network.ts'
 
 const relayAddress = inject('relayAddress')
 const relayPeer = relayAddress.split('/').at(-1) as PeerId

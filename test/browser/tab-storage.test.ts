@@ -11,9 +11,9 @@ import { TabMemory, type TabSession } from '../../src/adapters/indexeddb/tab-mem
 import { TabStorage, tabStorage } from '../../src/adapters/indexeddb/tab-storage.ts'
 import { storageConformance } from '../../src/conformance/storage.ts'
 import { collect, put, readOne } from '../../src/conformance/storage-tools.ts'
-import type { StoreError } from '../../src/core/errors.ts'
-import { browserTabsMax } from '../../src/core/limits.ts'
-import type { Storage } from '../../src/ports/storage.ts'
+import type { StoreError } from '../../src/dynamo/core/errors.ts'
+import { browserTabsMax } from '../../src/dynamo/core/limits.ts'
+import type { Storage } from '../../src/dynamo/ports/storage.ts'
 import { eventually } from '../setup/until.ts'
 
 /**

@@ -3,8 +3,8 @@ import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { PageOptions } from '../../src/bindings/session/types.ts'
-import { useSessionFrom } from '../../src/bindings/session/use-session.ts'
+import type { PageOptions } from '../../src/app/session/types.ts'
+import { useSessionFrom } from '../../src/integrations/react/use-session.ts'
 
 test.each(['first', 'last'])(
   'a component without logOut and headers, drawn %s, leaves those of another',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../src/adapters/system/system-random.ts'
 import { workerClock } from '../../src/adapters/system/worker-clock.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/dynamo/ports/clock.ts'
 
 function wakeAfter(clock: Clock, delayMs: number): Promise<number> {
   return new Promise(resolve => clock.schedule(delayMs, () => resolve(clock.monotonicMs())))

@@ -33,7 +33,7 @@ test('Back asks the server for a private file again once the user has a new tick
   const tab = await browser.newPage()
   await tab.goto(`${site}/receipt`)
   await tab.goto(`${site}/app`)
-  await tab.evaluate(`import('/src/bindings/session/login.ts').then(({ Login }) =>
+  await tab.evaluate(`import('/src/app/session/login.ts').then(({ Login }) =>
     new Login({ cluster: 'home', url: '/api/mesh' })
       .ticket({ user: 'ben', authority: 'key' }, 'phone', new AbortController().signal)
   )`)

@@ -3,8 +3,8 @@
  * can, reports each acknowledgement, and later reads back the stored rows.
  */
 import { indexedDbStorage } from '../../src/adapters/indexeddb/indexeddb-storage.ts'
-import type { StorageOperation } from '../../src/ports/storage.ts'
-import { isStoreError } from '../../src/core/errors.ts'
+import type { StorageOperation } from '../../src/dynamo/ports/storage.ts'
+import { isStoreError } from '../../src/dynamo/core/errors.ts'
 import { bytesOf, textOf } from '../../src/conformance/storage-tools.ts'
 
 /** What the test calls in the page, as `crashPage`. */

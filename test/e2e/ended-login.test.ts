@@ -66,7 +66,7 @@ afterAll(async () => {
 
 /** What the page makes of the answer to the question who is logged in. */
 function verdictOf(tab: Page): Promise<unknown> {
-  return tab.evaluate(`import('/src/bindings/session/app-server.ts').then(({ AppServer }) =>
+  return tab.evaluate(`import('/src/app/session/app-server.ts').then(({ AppServer }) =>
     new AppServer({ cluster: 'shop', url: '/api/mesh' }, () => ({})).account(50_000).then(
       account => account?.user ?? 'ended',
       error => (error.code === 'ERR_NETWORK' ? 'offline' : error.message)

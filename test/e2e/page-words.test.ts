@@ -5,7 +5,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { MemberInfo } from '../../src/store/api/members.ts'
-import { inviteLink } from '../../src/store/invite/invite.ts'
+import { inviteLink } from '../../src/store/engine/invite/invite.ts'
 import { errorWords } from '../../web/model/error-words.ts'
 import { differenceOf, parseInvite, parseServed } from '../../web/model/invitation.ts'
 import { memberLooks } from '../../web/model/member-looks.ts'

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { pageServer } from '../../src/cli/demo/page-server.ts'
+import { pageServer } from '../../src/cli/dev/demo/page-server.ts'
 import { createPeer, createSecret } from '../../src/entry/nodejs.ts'
 import { launchOptions, startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'

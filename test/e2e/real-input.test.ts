@@ -4,13 +4,13 @@
  */
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { equalBytes } from '../../src/core/bytes/bytes.ts'
-import { decodeUtf8 } from '../../src/core/bytes/codec.ts'
-import { partitionOf, position } from '../../src/core/ring/position.ts'
-import { maximalSiblings } from '../../src/core/versions/record.ts'
-import { decodeRecord } from '../../src/core/versions/record-codec.ts'
-import { encodeRecord } from '../../src/core/versions/record-writing.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../src/protocol/machine/storage-layout.ts'
+import { equalBytes } from '../../src/dynamo/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../src/dynamo/core/bytes/codec.ts'
+import { partitionOf, position } from '../../src/dynamo/core/ring/position.ts'
+import { maximalSiblings } from '../../src/dynamo/core/versions/record.ts'
+import { decodeRecord } from '../../src/dynamo/core/versions/record-codec.ts'
+import { encodeRecord } from '../../src/dynamo/core/versions/record-writing.ts'
+import { decodeRow, keyOfRow, prefixes } from '../../src/dynamo/protocol/machine/storage-layout.ts'
 import { isLong, long, sample } from '../setup/sample.ts'
 import {
   cartCodec,

@@ -131,70 +131,70 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     // Files are flushed as a peer's folder is.
     'adapters/filesystem/make-folder.ts',
     // In a browser, files use locks and IndexedDB as a peer does.
-    'ports/origin.ts',
+    'dynamo/ports/origin.ts',
     'adapters/system/web-origin.ts',
     'adapters/indexeddb/connection.ts',
     'adapters/indexeddb/requests.ts',
     'store/api/',
-    'store/operations/readable-values.ts',
+    'store/peer/operations/readable-values.ts',
     // A model's check is the one binding that the engine calls.
-    'store/operations/write-check.ts',
-    'store/collections/write-effect.ts',
-    'store/collections/json-codec.ts',
-    'store/collections/data-types/data-types.ts',
-    'store/collections/data-types/rebase.ts'
+    'store/peer/operations/write-check.ts',
+    'store/peer/collections/write-effect.ts',
+    'store/peer/collections/json-codec.ts',
+    'store/crdt/data-types.ts',
+    'store/crdt/rebase.ts'
   ],
   // The command line prints the public types, operates a peer of its own process, and works on
   // folders and backups without a peer.
   cli: [
     'store/api/',
-    'store/operations/',
-    'support/escape.ts',
-    'support/prometheus-text.ts',
-    'support/text.ts',
-    'store/device/backup-format.ts',
-    'store/device/backup-reader.ts',
-    'store/input/secret.ts',
-    'store/input/secret-warning.ts',
-    'store/invite/invite.ts',
+    'store/peer/operations/',
+    'store/support/escape.ts',
+    'store/support/prometheus-text.ts',
+    'store/support/text.ts',
+    'store/sync/device/backup-format.ts',
+    'store/sync/device/backup-reader.ts',
+    'store/engine/input/secret.ts',
+    'store/engine/input/secret-warning.ts',
+    'store/engine/invite/invite.ts',
     'adapters/filesystem/disk-space.ts',
     'adapters/filesystem/filesystem-error.ts',
     'adapters/filesystem/make-folder.ts',
     'platforms/secret.ts',
     'platforms/nodejs/',
     // It edits entries with gets and puts of bytes, and reads teams and files out of backups.
-    'support/json-faults.ts',
-    'support/key-input.ts',
-    'support/rights-keys.ts',
-    'support/same-data.ts',
-    'support/user-name.ts',
-    'support/history-names.ts',
-    'support/write-author.ts',
-    'store/collections/formats.ts',
-    'store/collections/json-codec.ts',
-    'store/collections/data-types/actors.ts',
-    'store/collections/data-types/data-types.ts',
-    'store/collections/data-types/dot-store.ts',
-    'bindings/backup/health.ts',
-    'bindings/backup/options.ts',
-    'bindings/files/reference.ts',
-    'bindings/jobs/hooked.ts',
-    'bindings/model/enforce.ts',
-    'bindings/server/files-bucket.ts',
-    'bindings/space/stored.ts',
-    'bindings/teams/ids.ts',
-    'bindings/teams/rules.ts',
-    'bindings/teams/stored.ts',
-    'bindings/users/orders.ts',
-    'bindings/yjs/editions.ts',
+    'app/runtime/json-faults.ts',
+    'store/support/key-input.ts',
+    'store/support/rights-keys.ts',
+    'store/support/same-data.ts',
+    'store/support/user-name.ts',
+    'store/support/history-names.ts',
+    'store/support/write-author.ts',
+    'store/peer/collections/formats.ts',
+    'store/peer/collections/json-codec.ts',
+    'store/crdt/actors.ts',
+    'store/crdt/data-types.ts',
+    'store/crdt/dot-store.ts',
+    'app/server/backup/health.ts',
+    'app/server/backup/options.ts',
+    'app/files/reference.ts',
+    'app/jobs/hooked.ts',
+    'app/validation/enforce.ts',
+    'app/server/files-bucket.ts',
+    'app/quota/stored.ts',
+    'app/model/ids.ts',
+    'app/model/rules.ts',
+    'app/members/stored.ts',
+    'app/members/erasure-orders.ts',
+    'integrations/yjs/editions.ts',
     // It finds and imports accounts by the code that the app uses for them.
-    'support/surroundings.ts',
-    'bindings/accounts/schema.ts',
-    'bindings/accounts/store.ts',
-    'bindings/accounts/tables.ts',
-    'bindings/agree/paxos.ts',
+    'store/support/surroundings.ts',
+    'integrations/better-auth/schema.ts',
+    'integrations/better-auth/store.ts',
+    'integrations/better-auth/tables.ts',
+    'app/agree/paxos.ts',
     // An export writes CSV as an app's download does.
-    'bindings/csv/'
+    'app/csv/'
   ]
 }
 
@@ -289,7 +289,7 @@ const protocolReaders =
 
 /**
  * A sentence for each line by which another part of the store reaches into the protocol, past
- * `engine/protocol.ts`.
+ * `store/engine/driver/protocol.ts`.
  */
 export function reachesIntoProtocol(file: string, text: string): readonly string[] {
   if (!file.startsWith('src/store/') || protocolReaders.test(file)) return []

@@ -24,9 +24,7 @@ describe('the bindings', () => {
   const exported = readText('src/entry/public.ts')
 
   test('import from the store only what users can, two pure functions, and the check of writes', () => {
-    const names = sourceFiles('src/bindings').flatMap(file =>
-      unexportedNames(readText(file), exported)
-    )
+    const names = sourceFiles('src/app').flatMap(file => unexportedNames(readText(file), exported))
     const ofCheck = [
       'areAllServersNew',
       'changeOf',
@@ -243,11 +241,11 @@ describe('a violation planted in a copy is caught', () => {
     ['cli', '../store/peer.ts'],
     ['bindings', '../store/requests/reads.ts'],
     ['platforms/browser', '../../entry/browser.ts'],
-    ['core/ring', '../../ports/clock.ts'],
-    ['core/ring', '../../store/api.ts'],
-    ['core/ring', 'idb'],
-    ['protocol/wire', '../../ports/network.ts'],
-    ['protocol/wire', '../../adapters/memory/memory-storage.ts'],
+    ['dynamo/core/ring', '../../ports/clock.ts'],
+    ['dynamo/core/ring', '../../store/api.ts'],
+    ['dynamo/core/ring', 'idb'],
+    ['dynamo/protocol/wire', '../../ports/network.ts'],
+    ['dynamo/protocol/wire', '../../adapters/memory/memory-storage.ts'],
     ['adapters/memory', '../../protocol/wire/messages.ts'],
     ['simulation/run', '../../adapters/platform/system-clock.ts']
   ])('by the linter: %s imports %s', (folder, specifier) => {

@@ -19,13 +19,15 @@ test('a client loads nothing that only members need', () => {
   expect(having(/protocol\/roles\/client-peer/)).toHaveLength(1)
   expect(having(/@libp2p\/(webrtc|circuit-relay-v2|gossipsub|identify)\//)).toEqual([])
   expect(having(/libp2p\/(mesh|gossip|relay)|scrypt/)).toEqual([])
-  expect(having(/src\/core\/merkle\/(merkle-trie|trie-node)/)).toEqual([])
-  expect(having(/src\/protocol\/(handoff\/|inspection\/|roles\/member)/)).toEqual([])
+  expect(having(/src\/dynamo\/core\/merkle\/(merkle-trie|trie-node)/)).toEqual([])
+  expect(having(/src\/dynamo\/protocol\/(handoff\/|inspection\/|roles\/member)/)).toEqual([])
   expect(
-    having(/src\/protocol\/.*(-server|\/replica|put-coordinator|anti-entropy|key-index)\.ts/)
+    having(
+      /src\/dynamo\/protocol\/.*(-server|\/replica|put-coordinator|anti-entropy|key-index)\.ts/
+    )
   ).toEqual([])
   expect(
-    having(/src\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
+    having(/src\/dynamo\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
   ).toEqual([])
   expect(
     having(

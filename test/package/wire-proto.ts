@@ -1,8 +1,8 @@
 /** Generates part of `wire.proto` from the message table and its comments. */
-import { messages, parts } from '../../src/protocol/wire/messages.ts'
+import { messages, parts } from '../../src/dynamo/protocol/wire/messages.ts'
 import { readText } from '../setup/project.ts'
 
-export const protoFile = 'src/protocol/wire/wire.proto'
+export const protoFile = 'src/dynamo/protocol/wire/wire.proto'
 const [start, end] = ['// Made from messages.ts by `npm run tables`: from here …', '// … to here.']
 
 interface DescribedField {
@@ -18,7 +18,7 @@ export function withMessages(text: string): string {
 }
 
 function described(): string {
-  const comments = commentsOf('src/protocol/wire/messages.ts')
+  const comments = commentsOf('src/dynamo/protocol/wire/messages.ts')
   const types = Object.entries(messages).map(([type, { number, fields }]) => ({
     type,
     number,

@@ -1,6 +1,6 @@
 /** Better Auth for tests and benchmarks of its database. */
 import type { Peer } from '../../src/entry/nodejs.ts'
-import { partsOf } from '../../src/core/ring/two-part-key.ts'
+import { partsOf } from '../../src/dynamo/core/ring/two-part-key.ts'
 
 export const password = 'green tea'
 

@@ -1,6 +1,6 @@
 /** The shopping carts of the end-to-end test: their type, their merge function and sample data. */
-import { prng } from '../../src/core/prng.ts'
-import { json } from '../../src/store/collections/json-codec.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
+import { json } from '../../src/store/peer/collections/json-codec.ts'
 
 export interface CartItem {
   readonly sku: string

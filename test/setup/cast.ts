@@ -1,11 +1,11 @@
 /** The named peers and helpers that the scenarios share. */
-import type { PeerId, RequestId } from '../../src/core/identifiers.ts'
+import type { PeerId, RequestId } from '../../src/dynamo/core/identifiers.ts'
 import {
   type Cluster,
   simulateCluster,
   type ClusterOptions
 } from '../../src/simulation/cluster/cluster.ts'
-import type { Message } from '../../src/protocol/wire/messages.ts'
+import type { Message } from '../../src/dynamo/protocol/wire/messages.ts'
 import { peerName } from '../../src/simulation/cluster/simulated-identity.ts'
 
 export const ada: PeerId = peerName(0)

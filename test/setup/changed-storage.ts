@@ -1,5 +1,5 @@
 /** A storage that passes its calls on to another, except for those that a test replaces. */
-import type { Storage } from '../../src/ports/storage.ts'
+import type { Storage } from '../../src/dynamo/ports/storage.ts'
 
 export function changedStorage(storage: Storage, changes: Partial<Storage>): Storage {
   return {

@@ -5,8 +5,8 @@
  * The least that a change must move: what the peers that left held, and the newcomers' fair share,
  * as far as zones allow. For the test of the ring and for `npm run bench -- claim`.
  */
-import type { PeerId } from '../../src/core/identifiers.ts'
-import type { RingMember } from '../../src/core/ring/ring.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
+import type { RingMember } from '../../src/dynamo/core/ring/ring.ts'
 
 const PARTITIONS = 1024
 const REPLICAS = 3

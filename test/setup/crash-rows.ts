@@ -1,6 +1,6 @@
 /** Rows of the crash test: what writer and checker agree on. */
 import { bytesOf } from '../../src/conformance/storage-tools.ts'
-import type { StorageOperation } from '../../src/ports/storage.ts'
+import type { StorageOperation } from '../../src/dynamo/ports/storage.ts'
 
 /** Concurrent writers in the process; half of them write pairs, half count. */
 export const WRITERS = 8

@@ -1,5 +1,5 @@
 /** All rows on a disk whose peer was stopped. */
-import type { Storage, StorageRow } from '../../src/ports/storage.ts'
+import type { Storage, StorageRow } from '../../src/dynamo/ports/storage.ts'
 
 /** Opens `disk`, copies its rows in order, and closes it. */
 export async function rowsOnDisk(disk: Storage): Promise<readonly StorageRow[]> {

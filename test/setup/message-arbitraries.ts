@@ -4,23 +4,23 @@ import {
   emptyContext,
   withDots,
   type CausalContext
-} from '../../src/core/versions/causal-context.ts'
-import { Writer } from '../../src/core/bytes/codec.ts'
-import type { Dot } from '../../src/core/versions/dot.ts'
-import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../src/core/members/member-record.ts'
-import { issueTicket } from '../../src/core/members/ticket.ts'
-import { listPrefix } from '../../src/core/ring/two-part-key.ts'
-import { emptyRecord, type WholeRecord } from '../../src/core/versions/record.ts'
-import { putSibling } from '../../src/core/versions/puts.ts'
-import { sizesOnly } from '../../src/core/versions/record-excerpts.ts'
+} from '../../src/dynamo/core/versions/causal-context.ts'
+import { Writer } from '../../src/dynamo/core/bytes/codec.ts'
+import type { Dot } from '../../src/dynamo/core/versions/dot.ts'
+import type { Actor, PeerId, ReplicaId, RequestId } from '../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../src/dynamo/core/members/member-record.ts'
+import { issueTicket } from '../../src/dynamo/core/members/ticket.ts'
+import { listPrefix } from '../../src/dynamo/core/ring/two-part-key.ts'
+import { emptyRecord, type WholeRecord } from '../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../src/dynamo/core/versions/puts.ts'
+import { sizesOnly } from '../../src/dynamo/core/versions/record-excerpts.ts'
 import {
   writeMessage,
   type Message,
   type MessageOf,
   type PutStatus,
   type ReplicaStatus
-} from '../../src/protocol/wire/messages.ts'
+} from '../../src/dynamo/protocol/wire/messages.ts'
 
 const hex = (bytes: number): fc.Arbitrary<string> =>
   fc

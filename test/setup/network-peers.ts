@@ -1,8 +1,8 @@
 /** Networks and recording handlers for the network tests. */
 import { randomBytes } from 'node:crypto'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { NetworkHandlers } from '../../src/ports/network.ts'
-import type { Random } from '../../src/ports/random.ts'
+import type { Clock } from '../../src/dynamo/ports/clock.ts'
+import type { NetworkHandlers } from '../../src/dynamo/ports/network.ts'
+import type { Random } from '../../src/dynamo/ports/random.ts'
 import {
   libp2pNetwork,
   type Libp2pNetwork,

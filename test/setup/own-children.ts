@@ -3,7 +3,7 @@
  *
  * A script that ends, throws or is told to stop by a signal kills them by their ids, those that are
  * paused included. A script that is killed cannot do that. Then each child sees its channel to the
- * parent close, and stops as if it were told to (`src/cli/terminal/terminal.ts`).
+ * parent close, and stops as if it were told to (`src/cli/shell/terminal/terminal.ts`).
  */
 import type { ChildProcess } from 'node:child_process'
 import process from 'node:process'

@@ -1,29 +1,29 @@
 /** A peer that is not started, for tests that step one of its machines by hand. */
-import type { PeerId, ReplicaId } from '../../src/core/identifiers.ts'
-import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/core/limits.ts'
-import { signMember } from '../../src/core/members/member-record.ts'
-import { viewOf } from '../../src/core/members/membership-view.ts'
-import { prng } from '../../src/core/prng.ts'
-import type { Io } from '../../src/protocol/machine/io.ts'
-import { spawn } from '../../src/protocol/machine/task.ts'
-import type { ClusterConfiguration } from '../../src/protocol/membership/hello.ts'
-import { Evictions } from '../../src/protocol/membership/evictions.ts'
-import { Gossip } from '../../src/protocol/membership/gossip.ts'
+import type { PeerId, ReplicaId } from '../../src/dynamo/core/identifiers.ts'
+import { evictAfterMsDefault, tombstoneGraceMsDefault } from '../../src/dynamo/core/limits.ts'
+import { signMember } from '../../src/dynamo/core/members/member-record.ts'
+import { viewOf } from '../../src/dynamo/core/members/membership-view.ts'
+import { prng } from '../../src/dynamo/core/prng.ts'
+import type { Io } from '../../src/dynamo/protocol/machine/io.ts'
+import { spawn } from '../../src/dynamo/protocol/machine/task.ts'
+import type { ClusterConfiguration } from '../../src/dynamo/protocol/membership/hello.ts'
+import { Evictions } from '../../src/dynamo/protocol/membership/evictions.ts'
+import { Gossip } from '../../src/dynamo/protocol/membership/gossip.ts'
 import {
   Membership,
   type MembershipOptions,
   type MembershipParts
-} from '../../src/protocol/membership/membership.ts'
-import type { Compared } from '../../src/protocol/partition/comparison.ts'
-import { MemberPeer } from '../../src/protocol/roles/member-peer.ts'
-import type { Message } from '../../src/protocol/wire/messages.ts'
-import type { Prefix } from '../../src/protocol/wire/trie-lists.ts'
+} from '../../src/dynamo/protocol/membership/membership.ts'
+import type { Compared } from '../../src/dynamo/protocol/partition/comparison.ts'
+import { MemberPeer } from '../../src/dynamo/protocol/roles/member-peer.ts'
+import type { Message } from '../../src/dynamo/protocol/wire/messages.ts'
+import type { Prefix } from '../../src/dynamo/protocol/wire/trie-lists.ts'
 import {
   peerName,
   simulatedSigner,
   simulatedVerifier
 } from '../../src/simulation/cluster/simulated-identity.ts'
-import { Witness } from '../../src/protocol/machine/witness.ts'
+import { Witness } from '../../src/dynamo/protocol/machine/witness.ts'
 
 export const now = { ms: 1000, wallMs: 1_800_000_000_000 }
 const own = {

@@ -6,7 +6,7 @@ import type { Access } from '../../src/cli/access/access.ts'
 import { controlClient } from '../../src/cli/access/control/client.ts'
 import { secretVariable } from '../../src/cli/access/secrets.ts'
 import { youngHeapFlag } from '../../src/cli/young-heap.ts'
-import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
+import { encodeUtf8 } from '../../src/dynamo/core/bytes/codec.ts'
 import {
   filesystemStorage,
   type DeleteOptions,
@@ -17,9 +17,9 @@ import {
   type RingInfo,
   type ValueInput
 } from '../../src/entry/nodejs.ts'
-import type { StorageRow } from '../../src/ports/storage.ts'
+import type { StorageRow } from '../../src/dynamo/ports/storage.ts'
 import { rowsOnDisk } from './disk-rows.ts'
-import { metaKey } from '../../src/protocol/machine/storage-layout.ts'
+import { metaKey } from '../../src/dynamo/protocol/machine/storage-layout.ts'
 import { cartCodec, mergeCarts, withItem, type CartItem } from './cart.ts'
 import { Inspector, liveBytes } from './inspector.ts'
 import { endWithThisProcess } from './own-children.ts'

@@ -2,16 +2,16 @@
  * Memberships for tests of the ring, and the digests that every engine must compute for some of
  * them.
  */
-import { sha256 } from '../../src/core/bytes/hash.ts'
-import { toHex } from '../../src/core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../src/core/identifiers.ts'
+import { sha256 } from '../../src/dynamo/core/bytes/hash.ts'
+import { toHex } from '../../src/dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
 import {
   createRing,
   type Ring,
   type RingMember,
   type RingOptions
-} from '../../src/core/ring/ring.ts'
+} from '../../src/dynamo/core/ring/ring.ts'
 
 /** The options of most tests. */
 export const options: RingOptions = { cluster: 'shop', partitions: 1024, replicas: 3 }

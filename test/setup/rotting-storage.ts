@@ -2,9 +2,9 @@
  * A memory storage whose rows can be corrupted. They read as damaged until rewritten, like
  * checksummed rows on a disk.
  */
-import { toMapKey } from '../../src/core/bytes/bytes.ts'
+import { toMapKey } from '../../src/dynamo/core/bytes/bytes.ts'
 import { memoryStorage, StoreError, type Storage } from '../../src/entry/nodejs.ts'
-import type { ScanRange, StorageRow } from '../../src/ports/storage.ts'
+import type { ScanRange, StorageRow } from '../../src/dynamo/ports/storage.ts'
 
 export interface RottingStorage extends Storage {
   /** Corrupts the row at a storage key. */

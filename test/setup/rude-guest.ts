@@ -6,20 +6,20 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { FrameDecoder } from '../../src/adapters/libp2p/sessions/frame-decoder.ts'
-import { FrameKind, laneProtocols } from '../../src/adapters/libp2p/sessions/frame.ts'
+import { FrameKind, laneProtocols } from '../../src/adapters/libp2p/frame.ts'
 import { writeHello } from '../../src/adapters/libp2p/sessions/hello.ts'
 import { ed25519Identity } from '../../src/adapters/identity/ed25519-identity.ts'
-import { Writer } from '../../src/core/bytes/codec.ts'
-import type { ReplicaId } from '../../src/core/identifiers.ts'
+import { Writer } from '../../src/dynamo/core/bytes/codec.ts'
+import type { ReplicaId } from '../../src/dynamo/core/identifiers.ts'
 import {
   signMember,
   type MemberRecord,
   type MemberSigner,
   type UnsignedMember
-} from '../../src/core/members/member-record.ts'
-import type { Identity } from '../../src/ports/identity.ts'
-import { encodeHello } from '../../src/protocol/membership/hello.ts'
-import { readMessage, writeMessage, type Message } from '../../src/protocol/wire/messages.ts'
+} from '../../src/dynamo/core/members/member-record.ts'
+import type { Identity } from '../../src/dynamo/ports/identity.ts'
+import { encodeHello } from '../../src/dynamo/protocol/membership/hello.ts'
+import { readMessage, writeMessage, type Message } from '../../src/dynamo/protocol/wire/messages.ts'
 
 /** A frame whose declared length is off by `lie` bytes. */
 export function frame(kind: number, body: (out: Writer) => void = () => {}, lie = 0): Uint8Array {

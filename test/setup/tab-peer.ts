@@ -1,7 +1,7 @@
 /** A peer in a real Chromium tab. */
 import { createWriteStream, type WriteStream } from 'node:fs'
 import type { BrowserContext, Page } from 'playwright'
-import { StoreError, type ErrorCode, type WriteOutcome } from '../../src/core/errors.ts'
+import { StoreError, type ErrorCode, type WriteOutcome } from '../../src/dynamo/core/errors.ts'
 import type {
   DeleteOptions,
   GetOptions,
@@ -10,7 +10,7 @@ import type {
   PutOptions,
   ValueInput
 } from '../../src/entry/nodejs.ts'
-import type { StorageRow } from '../../src/ports/storage.ts'
+import type { StorageRow } from '../../src/dynamo/ports/storage.ts'
 import type { CartItem } from './cart.ts'
 import { liveBytes } from './inspector.ts'
 import type { PlainAnswer, tabFunctions } from './tab-script.ts'

@@ -2,7 +2,7 @@
  * What runs in the tab of a `TabPeer`: a peer from the browser entry of the package, driven with
  * plain data.
  */
-import { fromBase64Url, toBase64Url, toMapKey } from '../../src/core/bytes/bytes.ts'
+import { fromBase64Url, toBase64Url, toMapKey } from '../../src/dynamo/core/bytes/bytes.ts'
 import { cartCodec, mergeCarts, withItem, type CartItem } from './cart.ts'
 import { rowsOnDisk } from './disk-rows.ts'
 import {

@@ -11,7 +11,7 @@ import type {
   SiblingInfo,
   ValueInput
 } from '../../src/entry/nodejs.ts'
-import type { StorageRow } from '../../src/ports/storage.ts'
+import type { StorageRow } from '../../src/dynamo/ports/storage.ts'
 import type { CartItem } from './cart.ts'
 
 export interface ReadAnswer {

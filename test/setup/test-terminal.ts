@@ -3,8 +3,8 @@
  * signal.
  */
 import { runProgram } from '../../src/cli/program.ts'
-import { printableLines } from '../../src/support/escape.ts'
-import type { ParentMessage, Terminal } from '../../src/cli/terminal/terminal.ts'
+import { printableLines } from '../../src/store/support/escape.ts'
+import type { ParentMessage, Terminal } from '../../src/cli/shell/terminal/terminal.ts'
 
 export interface TestTerminalOptions {
   readonly stdin?: Uint8Array | string

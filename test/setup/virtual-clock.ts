@@ -1,5 +1,5 @@
 /** A clock that only moves when it is told to. */
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock } from '../../src/dynamo/ports/clock.ts'
 
 export interface VirtualClock extends Clock {
   /** Advances time, fires due timers in order, and lets promises settle after each. */

@@ -21,7 +21,7 @@ export async function fetchServed(secret: string | null): Promise<object | undef
   return 'lanUrl' in json ? { secret, ...json } : json
 }
 
-/** `src/cli/demo/lan.ts` checks it. */
+/** `src/cli/dev/demo/lan.ts` checks it. */
 async function proofOf(secret: string): Promise<string> {
   const bytes = new TextEncoder().encode(`dynamesh demo ${secret}`)
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))

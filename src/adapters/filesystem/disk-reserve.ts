@@ -8,8 +8,8 @@
 import { randomBytes } from 'node:crypto'
 import { rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { StoreError } from '../../core/errors.ts'
-import { diskReserveBytesDefault } from '../../core/limits.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { diskReserveBytesDefault } from '../../dynamo/core/limits.ts'
 import { diskSpace } from './disk-space.ts'
 import { unlessMissing } from './filesystem-error.ts'
 

@@ -4,7 +4,7 @@
  * LevelDB reports only text that ends in the operating system's message. It is mapped back to the
  * errno name that an operator looks for.
  */
-import { StoreError, type WriteOutcome } from '../../core/errors.ts'
+import { StoreError, type WriteOutcome } from '../../dynamo/core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
 /** The operating system's messages for disk errors, on Linux, macOS and Windows. */

@@ -21,22 +21,22 @@
  * old either is. The store above finds that out from other peers.
  */
 import { join, resolve } from 'node:path'
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import {
   damagedRowsMax,
   diskReserveBytesDefault,
   rowSizesMax,
   scanPageBytes,
   scanPageRows
-} from '../../core/limits.ts'
-import { mapped } from '../../core/containers/short-list.ts'
+} from '../../dynamo/core/limits.ts'
+import { mapped } from '../../dynamo/core/containers/short-list.ts'
 import type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../../ports/storage.ts'
+} from '../../dynamo/ports/storage.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'

@@ -6,7 +6,7 @@
  *   memory. So a long scan could hold all that it has read.
  */
 import type { ClassicLevel, IteratorOptions } from 'classic-level'
-import { scanPageBytes } from '../../core/limits.ts'
+import { scanPageBytes } from '../../dynamo/core/limits.ts'
 
 export type Level = ClassicLevel<Uint8Array, Uint8Array>
 type Row = [key: Uint8Array, value: Uint8Array]

@@ -1,6 +1,6 @@
 /**
  * Marks a folder as a dynamesh storage and records the label of its format
- * (`core/stored-format.ts`).
+ * (`dynamo/core/stored-format.ts`).
  *
  * The file `FORMAT` is written first and read before anything else is touched, so a folder of a
  * newer format, or one that holds something else, is left exactly as it was found. A line is added
@@ -13,8 +13,8 @@
  */
 import { open, readFile, readdir, realpath, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { StoreError } from '../../core/errors.ts'
-import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { readableSince, storedLabel, unknownFormatError } from '../../dynamo/core/stored-format.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'

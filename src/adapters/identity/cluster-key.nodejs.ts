@@ -1,6 +1,6 @@
 /** The key of a cluster by OpenSSL, in a thread, so that it does not hold up a start. */
 import { scrypt } from 'node:crypto'
-import type { Identity } from '../../ports/identity.ts'
+import type { Identity } from '../../dynamo/ports/identity.ts'
 import { clusterKey } from './cluster-key.ts'
 import { nodejsIdentity } from './ed25519-identity.nodejs.ts'
 

@@ -2,7 +2,7 @@
  * The key of a cluster, derived from its secret: whoever knows the secret can sign tickets with it.
  */
 import { scryptAsync } from '@noble/hashes/scrypt.js'
-import type { Identity } from '../../ports/identity.ts'
+import type { Identity } from '../../dynamo/ports/identity.ts'
 import { ed25519Identity } from './ed25519-identity.ts'
 
 /**

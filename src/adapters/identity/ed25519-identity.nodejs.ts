@@ -3,8 +3,8 @@
  * they are the same bytes.
  */
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
-import { concatBytes } from '../../core/bytes/bytes.ts'
-import type { Identity } from '../../ports/identity.ts'
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import type { Identity } from '../../dynamo/ports/identity.ts'
 import { checkedSeed, peerIdOf } from './ed25519-identity.ts'
 
 /** What precedes the 32 bytes of a seed in their DER form (PKCS #8): RFC 8410. */

@@ -9,10 +9,10 @@
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { ed25519 } from '@noble/curves/ed25519.js'
-import { StoreError } from '../../core/errors.ts'
-import { asPeerId, peerIdBytesMax, type PeerId } from '../../core/identifiers.ts'
-import { membersMax } from '../../core/limits.ts'
-import type { Identity, Verifier } from '../../ports/identity.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { asPeerId, peerIdBytesMax, type PeerId } from '../../dynamo/core/identifiers.ts'
+import { membersMax } from '../../dynamo/core/limits.ts'
+import type { Identity, Verifier } from '../../dynamo/ports/identity.ts'
 
 const seedBytes = 32
 const signatureBytes = 64

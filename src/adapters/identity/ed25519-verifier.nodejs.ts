@@ -10,9 +10,9 @@
 import { createPublicKey, verify, type KeyObject } from 'node:crypto'
 import { ed25519, ED25519_TORSION_SUBGROUP } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE, hexToBytes } from '@noble/curves/utils.js'
-import type { PeerId } from '../../core/identifiers.ts'
-import { membersMax } from '../../core/limits.ts'
-import type { Verifier } from '../../ports/identity.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { membersMax } from '../../dynamo/core/limits.ts'
+import type { Verifier } from '../../dynamo/ports/identity.ts'
 import { isSignedBy, publicKeyOf } from './ed25519-identity.ts'
 
 /** What precedes the 32 bytes of a public key in their DER form (SPKI): RFC 8410. */

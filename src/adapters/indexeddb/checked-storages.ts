@@ -7,7 +7,7 @@
  * does. The next page's navigation begins while the old page still lives, and the old page writes
  * the note only after that. So a note from within a page's own life is from the same run.
  */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { crc32c } from '../rows/row-checksum.ts'
 
 const KEY = 'dynamesh:checked-storages'

@@ -1,5 +1,5 @@
 /** The errors of an open connection. Only the engine has one, so this loads with the engine. */
-import { isStoreError, StoreError, type WriteOutcome } from '../../core/errors.ts'
+import { isStoreError, StoreError, type WriteOutcome } from '../../dynamo/core/errors.ts'
 import { isQuotaExceeded, nameOf, quotaError } from './indexeddb-error.ts'
 
 /** Exception names that mean the browser closed the connection. */

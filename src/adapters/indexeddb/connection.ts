@@ -1,10 +1,10 @@
 /**
  * Opens, creates and deletes databases, with `idb`. The version of a storage's database is the
- * label of its format (`core/stored-format.ts`).
+ * label of its format (`dynamo/core/stored-format.ts`).
  */
 import { deleteDB, openDB, unwrap, wrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
-import { StoreError } from '../../core/errors.ts'
-import { readableSince, storedLabel, unknownFormatError } from '../../core/stored-format.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { readableSince, storedLabel, unknownFormatError } from '../../dynamo/core/stored-format.ts'
 import { evictedError } from './evicted-error.ts'
 import { connectIfThere } from './existing-database.ts'
 import { isConnectionLost } from './connection-error.ts'

@@ -9,10 +9,10 @@
  * waits for its tab locks out the next opener if that tab hangs.
  */
 import { unwrap, type IDBPDatabase } from 'idb'
-import { pooledBytes } from '../../core/bytes/pooled-bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { browserReserveBytes } from '../../core/limits.ts'
-import type { Logger } from '../../ports/logger.ts'
+import { pooledBytes } from '../../dynamo/core/bytes/pooled-bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { browserReserveBytes } from '../../dynamo/core/limits.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import { systemRandom } from '../system/system-random.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 import { encodeRow } from '../rows/row-writing.ts'

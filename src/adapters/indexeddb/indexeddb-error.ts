@@ -2,7 +2,7 @@
  * Turns IndexedDB exceptions into typed errors that say what to do. Browsers agree on the names of
  * a `DOMException`, not on its text.
  */
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 
 /** Exception names that mean the browser cannot read a value back. */
 const UNREADABLE: ReadonlySet<string> = new Set([

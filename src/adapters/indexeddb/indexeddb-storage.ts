@@ -17,17 +17,17 @@
  * (`status().persistent`); then the storage says `ERR_STORE_EVICTED`, and starts empty at the next
  * opening.
  */
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../core/limits.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Logger } from '../../ports/logger.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../dynamo/core/limits.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../../ports/storage.ts'
+} from '../../dynamo/ports/storage.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'

@@ -4,7 +4,7 @@
  * one once. They share its cache of pages too, which is right for as long as the log has lost no
  * entry.
  */
-import { equalBytes } from '../../core/bytes/bytes.ts'
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { unpack, type Packed } from './packed-rows.ts'
 import { PageCache } from './page-cache.ts'
 import { reading, resultOf } from './requests.ts'

@@ -5,7 +5,7 @@
  * The log is newer than any page. So a page here stays right until a checkpoint takes one of its
  * keys out of the log, however the pages on the disk are split meanwhile.
  */
-import { cachedPagesMax, earlyPagesMax } from '../../core/limits.ts'
+import { cachedPagesMax, earlyPagesMax } from '../../dynamo/core/limits.ts'
 import type { PackedRow } from './packed-rows.ts'
 
 /** All small rows whose keys are from `from` to `last`, both included. */

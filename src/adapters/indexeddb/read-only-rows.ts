@@ -2,7 +2,7 @@
  * Reads the rows of a database without its lock and without an epoch. It creates nothing, and
  * leaves no connection open.
  */
-import type { Storage } from '../../ports/storage.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
 import { connectIfThere } from './existing-database.ts'
 import { damagedError, unavailableError } from './indexeddb-error.ts'

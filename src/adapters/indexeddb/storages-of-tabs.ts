@@ -2,8 +2,8 @@
  * Finds the databases that `tab-storage.ts` has made. Only a running peer needs that, so a page
  * does not load it first.
  */
-import { browserTabsMax } from '../../core/limits.ts'
-import type { Storage } from '../../ports/storage.ts'
+import { browserTabsMax } from '../../dynamo/core/limits.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
 import {
   borrowedStorage,
   indexedDbStorage,

@@ -1,6 +1,6 @@
 /** Scans the rows of a database (`stored-rows.ts`), a stretch at a time. */
-import { scanPageBytes, scanPageRows } from '../../core/limits.ts'
-import type { ScanRange, StorageRow } from '../../ports/storage.ts'
+import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
+import type { ScanRange, StorageRow } from '../../dynamo/ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { after, type Page } from './page-cache.ts'

@@ -10,16 +10,16 @@
  * It does not promise which tab gets which number once tabs were closed, nor that the tabs have the
  * same contents: that is what replication between their peers is for.
  */
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { browserTabsMax } from '../../core/limits.ts'
-import type { Logger } from '../../ports/logger.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { browserTabsMax } from '../../dynamo/core/limits.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../../ports/storage.ts'
+} from '../../dynamo/ports/storage.ts'
 import { indexedDbStorage } from './indexeddb-storage.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 import { TabMemory } from './tab-memory.ts'

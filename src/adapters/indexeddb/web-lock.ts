@@ -2,7 +2,7 @@
  * One opener per origin and name, by the Web Locks API: the browser gives the lock back when a tab
  * is closed, reloaded or crashes.
  */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
 /**

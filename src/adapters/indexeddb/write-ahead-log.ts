@@ -5,7 +5,11 @@
  * pages in each transaction. Then it deletes the entries that were there when it began. It may stop
  * anywhere: the log still has every change, and is newer than the pages.
  */
-import { checkpointBytes, checkpointEntries, idleCheckpointBytes } from '../../core/limits.ts'
+import {
+  checkpointBytes,
+  checkpointEntries,
+  idleCheckpointBytes
+} from '../../dynamo/core/limits.ts'
 import type { LogRecord } from './log-reader.ts'
 import type { PageCache } from './page-cache.ts'
 import { unpack, type Packed, type PackedRow } from './packed-rows.ts'

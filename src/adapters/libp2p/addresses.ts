@@ -16,10 +16,10 @@ import {
   WebSockets,
   WebSocketsSecure
 } from '@multiformats/multiaddr-matcher'
-import type { PeerId } from '../../core/identifiers.ts'
-import { addressBytesMax } from '../../core/limits.ts'
-import type { ConnectionInfo } from '../../ports/network.ts'
-import { checkUrl, isUrl } from './dialling/join-url.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { addressBytesMax } from '../../dynamo/core/limits.ts'
+import type { ConnectionInfo } from '../../dynamo/ports/network.ts'
+import { checkUrl, isUrl } from './join-url.ts'
 
 export interface ParsedAddress {
   readonly text: string

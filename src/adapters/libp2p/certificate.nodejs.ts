@@ -8,7 +8,7 @@
  */
 import { createPrivateKey, createPublicKey, hkdfSync } from 'node:crypto'
 import { p256 } from '@noble/curves/nist.js'
-import { sha256 } from '../../core/bytes/hash.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 
 export interface Certificate {
   readonly privateKey: string

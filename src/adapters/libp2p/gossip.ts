@@ -6,11 +6,11 @@
  * unsigned here: what they carry is signed by its author.
  */
 import { gossipsub, StrictNoSign, TopicValidatorResult, type GossipSub } from '@libp2p/gossipsub'
-import { sha256 } from '../../core/bytes/hash.ts'
-import { gossipBytesMax, gossipLazyMin, gossipLazyShare } from '../../core/limits.ts'
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { toHex } from '../../core/bytes/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { gossipBytesMax, gossipLazyMin, gossipLazyShare } from '../../dynamo/core/limits.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { requiredPart } from './patches/private-parts.ts'
 import { requiredMemberParts } from './patches/member-parts.ts'
 

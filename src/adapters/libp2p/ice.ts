@@ -2,7 +2,7 @@
  * STUN and TURN: their configuration, and what the candidates that they give say about this
  * device's network (RFC 8445).
  */
-import type { IceServer, Obstacle } from '../../ports/network.ts'
+import type { IceServer, Obstacle } from '../../dynamo/ports/network.ts'
 
 const gatherTimeoutMs = 5_000
 

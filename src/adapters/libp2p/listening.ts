@@ -3,9 +3,9 @@
  * the start: one that cannot be bound is an error that names it, and relays are asked later.
  */
 import { multiaddr } from '@multiformats/multiaddr'
-import { StoreError } from '../../core/errors.ts'
-import { shownAddress } from '../../core/text/shown-address.ts'
-import type { Logger } from '../../ports/logger.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { shownAddress } from '../../dynamo/core/text/shown-address.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { TransportManager } from './transport-set.ts'
 
 /** Listens on each address. Relay reservations are made later, when a relay connects. */

@@ -11,16 +11,16 @@
  * changes or merges one.
  */
 import type { Connection, Stream } from '@libp2p/interface'
-import type { Writer } from '../../core/bytes/codec.ts'
-import { StoreError } from '../../core/errors.ts'
-import { toHex } from '../../core/bytes/bytes.ts'
-import { asPeerId, isKeyId, type PeerId } from '../../core/identifiers.ts'
-import { connectionsOfPeerMax } from '../../core/limits.ts'
-import { prng, type Prng } from '../../core/prng.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Identity } from '../../ports/identity.ts'
-import type { Logger } from '../../ports/logger.ts'
-import type { Metrics } from '../../ports/metrics.ts'
+import type { Writer } from '../../dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { asPeerId, isKeyId, type PeerId } from '../../dynamo/core/identifiers.ts'
+import { connectionsOfPeerMax } from '../../dynamo/core/limits.ts'
+import { prng, type Prng } from '../../dynamo/core/prng.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { Identity } from '../../dynamo/ports/identity.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
+import type { Metrics } from '../../dynamo/ports/metrics.ts'
 import type {
   Admission,
   ConnectionInfo,
@@ -32,14 +32,14 @@ import type {
   Refusal,
   RelayStatus,
   WantedPeer
-} from '../../ports/network.ts'
-import type { Random } from '../../ports/random.ts'
+} from '../../dynamo/ports/network.ts'
+import type { Random } from '../../dynamo/ports/random.ts'
 import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './dialling/connection-supervisor.ts'
 import { Dialler, isLasting } from './dialling/dialler.ts'
 import { DistantPeers, spareConnections } from './dialling/distant-peers.ts'
 import { foreignBytesError, hasForeignBytes } from './patches/foreign-bytes.ts'
-import { laneProtocols } from './sessions/frame.ts'
+import { laneProtocols } from './frame.ts'
 import { sessionBytes, type Hello } from './sessions/hello.ts'
 import { startHost, type Host } from './host.ts'
 import { trustMuxer } from './patches/muxer.ts'

@@ -2,9 +2,9 @@
  * The addresses that a peer tells others, out of all that libp2p listens on: the best few, each
  * with the peer id.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { addressBytesMax, memberAddressesMax } from '../../core/limits.ts'
-import type { Logger } from '../../ports/logger.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { addressBytesMax, memberAddressesMax } from '../../dynamo/core/limits.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import {
   inDialOrder,
   isLoopbackAddress,

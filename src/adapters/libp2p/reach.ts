@@ -6,7 +6,7 @@
  * tab's WebSocket is. It works, but a stream is several times as fast and has backpressure of its
  * own; so WebRTC counts as final only where the other end has no stream address.
  */
-import type { ConnectionInfo } from '../../ports/network.ts'
+import type { ConnectionInfo } from '../../dynamo/ports/network.ts'
 import type { ParsedAddress } from './addresses.ts'
 
 /** Ways to be connected, the worst first. */

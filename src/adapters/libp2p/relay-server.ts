@@ -8,7 +8,7 @@
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'
-import { relayGrantsMax } from '../../core/limits.ts'
+import { relayGrantsMax } from '../../dynamo/core/limits.ts'
 import { requiredPart } from './patches/private-parts.ts'
 import { requiredMemberParts } from './patches/member-parts.ts'
 

@@ -7,10 +7,10 @@
  * comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
-import type { PeerId } from '../../core/identifiers.ts'
-import { relayReservationsMax } from '../../core/limits.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Logger } from '../../ports/logger.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { relayReservationsMax } from '../../dynamo/core/limits.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
 import { backoffMs, redialBackoff } from './dialling/backoff.ts'
 
 export interface RelayOptions {

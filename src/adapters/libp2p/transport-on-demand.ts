@@ -1,6 +1,6 @@
 /** Transports that only dial, and whose code is loaded when the first address needs it. */
 import { transportSymbol, type Transport } from '@libp2p/interface'
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { TransportFactory } from './transport-set.ts'
 
 export function transportOnDemand(

@@ -2,11 +2,11 @@
  * The transports of a browser tab: WebSockets to servers, WebRTC to other tabs, relays to find
  * them.
  */
-import { connectionsMaxBrowser } from '../../core/limits.ts'
-import type { Obstacle } from '../../ports/network.ts'
+import { connectionsMaxBrowser } from '../../dynamo/core/limits.ts'
+import type { Obstacle } from '../../dynamo/ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
-import type { EarlyDial } from './dialling/early-dial.ts'
+import type { EarlyDial } from './early-dial.ts'
 import type * as MemberTransports from './member-transports.browser.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'

@@ -3,7 +3,7 @@
  * installed.
  */
 import { tcp } from '@libp2p/tcp'
-import { connectionsMaxNodejs } from '../../core/limits.ts'
+import { connectionsMaxNodejs } from '../../dynamo/core/limits.ts'
 import { lessBookkeeping } from './patches/bookkeeping.nodejs.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
 import { PeerEntrance } from './admission/entrance.ts'

@@ -5,12 +5,12 @@
  * sends it, hellos are exchanged and checked, queues are bounded, `cut` stops all traffic. It never
  * loses, duplicates or reorders a message of a connection; the simulation does.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import { Writer } from '../../core/bytes/codec.ts'
-import { StoreError } from '../../core/errors.ts'
-import { sha256 } from '../../core/bytes/hash.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import { frameBytesMax, laneQueueBytesMax } from '../../core/limits.ts'
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { Writer } from '../../dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { frameBytesMax, laneQueueBytesMax } from '../../dynamo/core/limits.ts'
 import { DialOnDemand } from '../dial-on-demand.ts'
 import type {
   ConnectionInfo,
@@ -18,7 +18,7 @@ import type {
   Network,
   NetworkHandlers,
   WantedPeer
-} from '../../ports/network.ts'
+} from '../../dynamo/ports/network.ts'
 
 /** Wait before a peer that could not be reached, or was refused, is tried again. */
 const retryMs = 20

@@ -11,7 +11,7 @@ import type {
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../../ports/storage.ts'
+} from '../../dynamo/ports/storage.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'

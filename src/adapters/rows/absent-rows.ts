@@ -7,8 +7,8 @@
  * missed would be read as absent, so a scan counts only if the rows that it found add up to the
  * accounted bytes.
  */
-import { keyFilterBytesMax, keyFilterChangesMax } from '../../core/limits.ts'
-import type { Storage } from '../../ports/storage.ts'
+import { keyFilterBytesMax, keyFilterChangesMax } from '../../dynamo/core/limits.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
 import { KeyFilter } from './key-filter.ts'
 import { keyText } from './key-text.ts'
 

@@ -2,7 +2,7 @@
  * The limit on the accounted bytes of a storage. A migration lifts it while it holds old and new
  * rows side by side.
  */
-import type { StoreError } from '../../core/errors.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import { refuseBeyond } from './commit-plan.ts'
 
 export class ByteLimit {

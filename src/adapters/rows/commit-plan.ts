@@ -6,9 +6,9 @@
  * in the same atomic step, and the size of a row that is replaced is looked up first. A row counts
  * the bytes of its key and its value.
  */
-import { StoreError } from '../../core/errors.ts'
-import { limitReserveBytesMin } from '../../core/limits.ts'
-import type { StorageOperation } from '../../ports/storage.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { limitReserveBytesMin } from '../../dynamo/core/limits.ts'
+import type { StorageOperation } from '../../dynamo/ports/storage.ts'
 import { keyText } from './key-text.ts'
 
 /** Where a plan starts from. */

@@ -9,14 +9,14 @@
  * Sharing a commit must not mean sharing a failure: when a shared commit fails, its batches are
  * tried again one by one, in their order.
  */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import {
   commitBatchesMax,
   commitBytesMax,
   commitQueueBytesMax,
   commitRetryFailuresMax
-} from '../../core/limits.ts'
-import type { StorageOperation } from '../../ports/storage.ts'
+} from '../../dynamo/core/limits.ts'
+import type { StorageOperation } from '../../dynamo/ports/storage.ts'
 
 /** Operations that are applied whole or not at all. */
 export type Batch = readonly StorageOperation[]

@@ -2,7 +2,7 @@
  * A Bloom filter of keys (Bloom 1970). All bits of a key are in one word, so that a lookup costs
  * one cache miss.
  */
-import { mix } from '../../core/ring/token.ts'
+import { mix } from '../../dynamo/core/ring/token.ts'
 
 export class KeyFilter {
   readonly #words: Int32Array

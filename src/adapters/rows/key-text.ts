@@ -1,8 +1,8 @@
 /**
  * Byte strings as keys of a `Map`: one UTF-16 unit per byte, so that texts compare as the bytes do.
  */
-import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
-import type { ScanRange } from '../../ports/storage.ts'
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { ScanRange } from '../../dynamo/ports/storage.ts'
 
 /** A text that is equal exactly for equal bytes and sorts like them. */
 export function keyText(bytes: Uint8Array): string {

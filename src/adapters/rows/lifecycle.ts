@@ -4,7 +4,7 @@
  * Guarantees that a storage object is opened by one caller at a time, that closing waits for what
  * is under way, and that closing twice is fine.
  */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 
 /** Tracks whether a storage may be used. */
 export class Lifecycle {

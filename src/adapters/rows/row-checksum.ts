@@ -6,7 +6,7 @@
  * noticed and fetched again from another replica instead of being handed out. It is no protection
  * against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
  */
-import { rawCrc } from '../../core/bytes/crc32.ts'
+import { rawCrc } from '../../dynamo/core/bytes/crc32.ts'
 
 export const CHECKSUM_BYTES = 4
 

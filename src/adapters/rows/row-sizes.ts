@@ -6,7 +6,7 @@
  * was in the old one is forgotten. Removing the first entry of a large `Map` again and again walks
  * over all the entries removed before it.
  */
-import { rowSizesMax } from '../../core/limits.ts'
+import { rowSizesMax } from '../../dynamo/core/limits.ts'
 
 /** A bounded map from key texts to accounted bytes, 0 for absent rows. */
 export class RowSizes {

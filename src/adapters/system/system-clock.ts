@@ -5,7 +5,7 @@
  * delays those of a hidden page to once a second and later once a minute: a peer in a tab uses
  * `workerClock` instead.
  */
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
 
 /** Longest delay of one timer of the platform; a longer one would fire at once. */
 export const timerDelayMsMax = 0x7fff_ffff

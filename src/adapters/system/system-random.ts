@@ -1,7 +1,7 @@
 /**
  * Unpredictable bytes from the platform's cryptographic generator, in Node.js and in browsers.
  */
-import type { Random } from '../../ports/random.ts'
+import type { Random } from '../../dynamo/ports/random.ts'
 
 /** Most bytes that the platform gives at once. */
 const CHUNK_BYTES = 65_536

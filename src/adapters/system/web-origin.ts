@@ -1,5 +1,5 @@
 /** The channels and locks of a browser: BroadcastChannel and Web Locks. */
-import type { Origin } from '../../ports/origin.ts'
+import type { Origin } from '../../dynamo/ports/origin.ts'
 
 export const webOrigin: Origin = {
   openChannel: (name, receive) => {

@@ -7,7 +7,7 @@
  * none), the page's own timers do the work. Until the worker is ready they do it too, so a worker
  * that never starts costs nothing.
  */
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
 import { systemClock, timerDelayMsMax } from './system-clock.ts'
 
 /** The whole worker. It has one alarm, which a delay sets anew. It also rings when it is ready. */

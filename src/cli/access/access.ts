@@ -25,7 +25,7 @@ import type {
 import type { ChangesPage, RangePage } from '../../platforms/nodejs/control/list-pages.ts'
 import type { Durable, KeysPage, KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { RingTools } from '../../platforms/nodejs/control/ring-tools.ts'
-import type { BackupAccess } from '../../platforms/nodejs/stream/server-backup.ts'
+import type { BackupAccess } from '../../platforms/nodejs/backup/server-backup.ts'
 import type { BackupStatus } from '../../store/api/backup.ts'
 
 export type ServerStatus = PeerStatus & { readonly backup?: BackupStatus }

@@ -1,17 +1,17 @@
 /** The accounts of an app, through a command's way to the ring. */
-import { basicSchema, userTable } from '../../bindings/accounts/schema.ts'
+import { basicSchema, userTable } from '../../integrations/better-auth/schema.ts'
 import {
   checkedName,
   type AccountsPeer,
   type Item,
   type Store
-} from '../../bindings/accounts/store.ts'
-import { Tables } from '../../bindings/accounts/tables.ts'
-import { concatBytes } from '../../core/bytes/bytes.ts'
+} from '../../integrations/better-auth/store.ts'
+import { Tables } from '../../integrations/better-auth/tables.ts'
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
-import { keyBytes } from '../../support/key-input.ts'
-import { realSurroundings } from '../../support/surroundings.ts'
-import { textOf, utf8 } from '../../support/text.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
 import type { Access } from './access.ts'
 
 /** What an operator is shown of a user. A plugin's further fields may be secret. */

@@ -1,9 +1,9 @@
 /** The operator's calls for actions, through a command's way to the ring. */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import { operateActions, type ActionsOperator } from '../../entry/actions.ts'
 import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
-import { decodeUtf8 } from '../../support/escape.ts'
+import { decodeUtf8 } from '../../store/support/escape.ts'
 import type { Access } from './access.ts'
 
 export async function operatorOf(access: Access): Promise<ActionsOperator> {

@@ -3,7 +3,7 @@
  * nowhere, and is gone when the command ends. Used with `--join` or an invite, when no peer runs on
  * this machine.
  */
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
 import type { GetOptions, GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
@@ -15,9 +15,9 @@ import { getMany, putMany } from '../../platforms/nodejs/control/many-keys.ts'
 import { ringTools } from '../../platforms/nodejs/control/ring-tools.ts'
 import type { ClusterOptions } from './cluster-options.ts'
 import { timerDelay } from './timer-delay.ts'
-import type { Invocation } from '../invocation/command.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { terminalLogger } from '../report/terminal-logger.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { terminalLogger } from '../shell/report/terminal-logger.ts'
 
 /** How long to wait for the first member that answers, unless --timeout says otherwise. */
 const joinTimeoutMsDefault = 10_000

@@ -1,10 +1,10 @@
 /** Which cluster a command joins: that of an invite link, or the one that its flags describe. */
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Invocation } from '../invocation/command.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 import { entryOptions, readPrivateFile } from './secrets.ts'
 
 const inviteVariable = 'DYNAMESH_INVITE'
@@ -86,7 +86,7 @@ async function givenInvite(invocation: Invocation, terminal: Terminal): Promise<
 }
 
 async function inviteIn(text: string, source: string): Promise<Invite> {
-  const { readInvite } = await import('../../store/invite/invite.ts')
+  const { readInvite } = await import('../../store/engine/invite/invite.ts')
   let invite: Invite | undefined
   try {
     // A comment has a space after its `#`, and a fragment has none.

@@ -3,13 +3,13 @@
  * machine, or a client peer over the network.
  */
 import type { Access, LocalAccess } from './access.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Invocation } from '../invocation/command.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
 import { clusterOptions, isOverNetwork, networkFlag } from './cluster-options.ts'
 import { controlClient } from './control/client.ts'
-import { dataFolderDefault } from '../invocation/shared-flags.ts'
-import { namedPath } from '../terminal/named-file.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { dataFolderDefault } from '../shell/invocation/shared-flags.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /** Gives `use` the peer that the flags name, and lets go of it afterwards. */
 export async function withAccess<Result>(

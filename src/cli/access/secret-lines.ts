@@ -2,10 +2,10 @@
  * The secrets in the text of a file or a variable: one a line, between comments. An error names the
  * line, and never quotes it.
  */
-import { StoreError } from '../../core/errors.ts'
-import { exactMark, isCommentLine, trimmedLines } from '../../core/text/pasted-text.ts'
-import { secretProblem, secretRefusal } from '../../store/input/secret.ts'
-import { isCreatedSecret, secretWarning } from '../../store/input/secret-warning.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { exactMark, isCommentLine, trimmedLines } from '../../dynamo/core/text/pasted-text.ts'
+import { secretProblem, secretRefusal } from '../../store/engine/input/secret.ts'
+import { isCreatedSecret, secretWarning } from '../../store/engine/input/secret-warning.ts'
 
 /** Tools that print base64 or hexadecimal digits wrap their lines at 60 to 80 characters. */
 const FULL_LINE = /^[\w+/-]{60,80}$/

@@ -2,13 +2,13 @@
  * Secrets, keys and tickets for the command line: from a file or the environment, never from an
  * argument, which other users of this machine can read.
  */
-import { usageError } from '../invocation/arguments.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import type { Invocation } from '../invocation/command.ts'
-import { reason } from '../terminal/named-file.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { readTextFile } from '../terminal/text-file.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
+import { reason } from '../shell/terminal/named-file.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { readTextFile } from '../shell/terminal/text-file.ts'
 import { secretsIn } from './secret-lines.ts'
 
 /** Variable that holds the secret. */

@@ -2,12 +2,12 @@
 import type { StuckAction } from '../../entry/actions.ts'
 import { operatorOf } from '../access/actions-operator.ts'
 import { withAccess } from '../access/open-access.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printable, printableJson } from '../../support/escape.ts'
-import { pairs } from '../terminal/table.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printable, printableJson } from '../../store/support/escape.ts'
+import { pairs } from '../shell/terminal/table.ts'
 
 const outcomes = {
   retry: 'is tried again',

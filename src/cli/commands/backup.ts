@@ -1,17 +1,17 @@
 /** `dynamesh backup`: saves what a running peer holds to a file. */
 import { sep } from 'node:path'
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { readLabel } from '../../platforms/nodejs/app/layout.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { readLabel } from '../../platforms/nodejs/app-folder/layout.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
-import { appSummaryText, type AppSummary } from '../app-backup/summary.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command } from '../invocation/command.ts'
-import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { checkBackup, summaryText, type BackupSummary } from '../report/backup-summary.ts'
-import { printableJson } from '../../support/escape.ts'
-import { namedPath } from '../terminal/named-file.ts'
-import { save, type Copy, type Write } from '../terminal/saved-file.ts'
+import { appSummaryText, type AppSummary } from '../recovery/app-backup/summary.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { checkBackup, summaryText, type BackupSummary } from '../shell/report/backup-summary.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
+import { save, type Copy, type Write } from '../shell/terminal/saved-file.ts'
 
 export const backupCommand: Command = {
   name: 'backup',
@@ -48,7 +48,7 @@ export const backupCommand: Command = {
     if (label !== undefined && !isPiped) {
       if (file.startsWith(folder + sep))
         throw usageError(`A backup in ${folder} would be lost with it. Name a file elsewhere.`)
-      const { mustBeReplaceable } = await import('../app-backup/unpack.ts')
+      const { mustBeReplaceable } = await import('../recovery/app-backup/unpack.ts')
       await mustBeReplaceable(file, label, terminal)
     }
     const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
@@ -56,7 +56,7 @@ export const backupCommand: Command = {
     const summary = await deliver<BackupSummary | AppSummary>(async write => {
       if (label === undefined)
         return checkBackup(written(access.export(), write), terminal, 'saving')
-      const { saveApp } = await import('../app-backup/save.ts')
+      const { saveApp } = await import('../recovery/app-backup/save.ts')
       return saveApp({ folder, label, access, terminal }, write)
     })
     const report = invocation.switch('json')

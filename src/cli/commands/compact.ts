@@ -1,9 +1,9 @@
 /** `dynamesh compact`: takes the bytes of deleted values off the disk of a local peer. */
-import { printableJson } from '../../support/escape.ts'
+import { printableJson } from '../../store/support/escape.ts'
 import { localAccess } from '../access/open-access.ts'
-import type { Command } from '../invocation/command.ts'
-import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 
 export const compactCommand: Command = {
   name: 'compact',

@@ -1,11 +1,11 @@
 /** `dynamesh create`: writes the starter app into a new folder. */
-import { createApp } from '../create/create-app.ts'
-import type { Command } from '../invocation/command.ts'
-import { shellQuoted } from '../invocation/invocation-text.ts'
-import { commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printable, printableJson } from '../../support/escape.ts'
-import { namedPath } from '../terminal/named-file.ts'
+import { createApp } from '../dev/create/create-app.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { shellQuoted } from '../shell/invocation/invocation-text.ts'
+import { commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printable, printableJson } from '../../store/support/escape.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
 
 export const createCommand: Command = {
   name: 'create',

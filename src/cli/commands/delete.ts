@@ -2,20 +2,20 @@
  * `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts`
  * for what it supersedes.
  */
-import { toBase64Url } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DeleteResult } from '../../store/api/requests.ts'
 import type { Access } from '../access/access.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { keyText, printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, keyFlags, putOptions } from '../requests/request-options.ts'
-import { accessFlags, commonFlags, keyHelp, writeFlags } from '../invocation/shared-flags.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { writeContext } from '../requests/write-context.ts'
-import { notDurable } from '../report/not-durable.ts'
+import { keyArgument, keyFlags, putOptions } from '../data/requests/request-options.ts'
+import { accessFlags, commonFlags, keyHelp, writeFlags } from '../shell/invocation/shared-flags.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { writeContext } from '../data/requests/write-context.ts'
+import { notDurable } from '../shell/report/not-durable.ts'
 
 export const deleteCommand: Command = {
   name: 'delete',

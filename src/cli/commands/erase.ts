@@ -1,27 +1,27 @@
 /** `dynamesh erase`: has a back end erase a user, because only the app knows its rules and files. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { randomDigits } from '../../bindings/teams/ids.ts'
+import { randomDigits } from '../../app/model/ids.ts'
 import {
   answersList,
   bestOf,
   ordersList,
   type Answer,
   type Order
-} from '../../bindings/users/orders.ts'
-import { StoreError, type ErrorCode } from '../../core/errors.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
-import { counted } from '../../core/text/counted.ts'
+} from '../../app/members/erasure-orders.ts'
+import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
+import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
 import type { Erasure, LeftTeam } from '../../entry/server.ts'
-import { printableJson } from '../../support/escape.ts'
-import { textOf, utf8 } from '../../support/text.ts'
-import { mustBeUser } from '../../support/user-name.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { mustBeUser } from '../../store/support/user-name.ts'
 import type { Access } from '../access/access.ts'
 import { withAccess } from '../access/open-access.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { confirm, confirmFlags } from '../invocation/confirm.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 
 /** How long a back end may take to begin, and how often its answer is looked for. */
 const waitMs = { begin: 20_000, look: 200 }

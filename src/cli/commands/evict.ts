@@ -1,18 +1,18 @@
 /** `dynamesh evict`: declares a durable peer gone for good. */
-import { isGone } from '../../core/members/member-status.ts'
+import { isGone } from '../../dynamo/core/members/member-status.ts'
 import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import { isOverNetwork } from '../access/cluster-options.ts'
 import type { Access } from '../access/access.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { shellQuoted } from '../invocation/invocation-text.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { shellQuoted } from '../shell/invocation/invocation-text.ts'
 import { withAccess } from '../access/open-access.ts'
-import { movedText } from '../report/plan-text.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { usageError } from '../invocation/arguments.ts'
-import { pairs } from '../terminal/table.ts'
+import { movedText } from '../shell/report/plan-text.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import { pairs } from '../shell/terminal/table.ts'
 
 export const evictCommand: Command = {
   name: 'evict',

@@ -2,24 +2,24 @@
  * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told
  * which, because concatenating them would give garbage.
  */
-import { counted } from '../../core/text/counted.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { toBase64Url } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { siblingsMax } from '../../core/limits.ts'
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { siblingsMax } from '../../dynamo/core/limits.ts'
 import type { GetResult } from '../../store/api/requests.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { keyText, printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { getOptions, keyArgument, keyFlags } from '../requests/request-options.ts'
-import { reason } from '../terminal/named-file.ts'
-import { accessFlags, commonFlags, keyHelp, readFlags } from '../invocation/shared-flags.ts'
-import { getJson, siblingTable } from '../report/sibling-list.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { writeEntry, writeFrames, writeValue } from '../requests/value-output.ts'
+import { getOptions, keyArgument, keyFlags } from '../data/requests/request-options.ts'
+import { reason } from '../shell/terminal/named-file.ts'
+import { accessFlags, commonFlags, keyHelp, readFlags } from '../shell/invocation/shared-flags.ts'
+import { getJson, siblingTable } from '../shell/report/sibling-list.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { writeEntry, writeFrames, writeValue } from '../data/requests/value-output.ts'
 
 export const getCommand: Command = {
   name: 'get',

@@ -4,11 +4,11 @@
  */
 import process from 'node:process'
 import { controlClient } from '../access/control/client.ts'
-import type { Command } from '../invocation/command.ts'
-import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../../support/escape.ts'
-import { namedPath } from '../terminal/named-file.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { commonFlags, dataFolderDefault } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
 
 export const idCommand: Command = {
   name: 'id',

@@ -1,16 +1,16 @@
 /** `dynamesh key`: makes the key of a cluster with an authority. */
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { bareToken } from '../../core/text/pasted-text.ts'
+import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
 import { createKey } from '../../platforms/nodejs/authority.ts'
 import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { readKeyFile } from '../access/secrets.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command } from '../invocation/command.ts'
-import { commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../../support/escape.ts'
-import { namedPath } from '../terminal/named-file.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
 
 export const keyCommand: Command = {
   name: 'key',

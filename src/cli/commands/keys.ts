@@ -4,12 +4,12 @@
  */
 import type { KeyInfo } from '../../store/api/status.ts'
 import type { KeyRange } from '../access/access.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
-import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { keyText, printableJson } from '../../store/support/escape.ts'
+import { exitCode, interruptedCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { givenKey, keyFlags } from '../requests/request-options.ts'
-import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
+import { givenKey, keyFlags } from '../data/requests/request-options.ts'
+import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
 
 export const keysCommand: Command = {
   name: 'keys',

@@ -1,12 +1,12 @@
 /** `dynamesh list`: the items of a list with their values, from whichever peers own it. */
 import { withAccess } from '../access/open-access.ts'
-import { adviceFor } from '../entries/team-names.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags, listHelp, readFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { itemJson, itemLines } from '../report/item-lines.ts'
-import { getOptions, listArgument, typedKey } from '../requests/request-options.ts'
-import { decodeUtf8, printableJson } from '../../support/escape.ts'
+import { adviceFor } from '../data/entries/team-names.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags, listHelp, readFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { itemJson, itemLines } from '../shell/report/item-lines.ts'
+import { getOptions, listArgument, typedKey } from '../data/requests/request-options.ts'
+import { decodeUtf8, printableJson } from '../../store/support/escape.ts'
 
 export const listCommand: Command = {
   name: 'list',

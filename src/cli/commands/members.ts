@@ -1,12 +1,12 @@
 /** `dynamesh members`: who is in the cluster, as one peer sees it. */
 import type { MemberInfo } from '../../store/api/members.ts'
-import type { Command } from '../invocation/command.ts'
-import { printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { shortPeer } from '../report/short-peer.ts'
-import { pairs, table, type Column } from '../terminal/table.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { shortPeer } from '../shell/report/short-peer.ts'
+import { pairs, table, type Column } from '../shell/terminal/table.ts'
 
 const COLUMNS: readonly Column[] = [
   { title: 'PEER' },

@@ -1,13 +1,13 @@
 /** `dynamesh plan`: what a change of the members would do, before anybody does it. */
-import { membersMax, weightMax } from '../../core/limits.ts'
+import { membersMax, weightMax } from '../../dynamo/core/limits.ts'
 import type { NewMember } from '../../store/api/members.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import { printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { planText } from '../report/plan-text.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
+import { planText } from '../shell/report/plan-text.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
 
 const VERBS: ReadonlySet<string> = new Set(['join', 'leave', 'evict'])
 

@@ -5,10 +5,10 @@ import {
   relayPortDefault,
   type RelayLimits
 } from '../../platforms/nodejs/relay/options.ts'
-import { printableJson } from '../../support/escape.ts'
-import type { Command, Flag } from '../invocation/command.ts'
-import { commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import type { Command, Flag } from '../shell/invocation/command.ts'
+import { commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 
 const limitHelp: Readonly<Record<keyof RelayLimits, string>> = {
   connectionsMax: 'Connected peers in all.',

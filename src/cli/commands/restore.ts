@@ -1,20 +1,20 @@
 /** `dynamesh restore`: merges a backup into the cluster of a running peer. */
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { counted } from '../../core/text/counted.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
-import { appSummaryText } from '../app-backup/summary.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command, Invocation } from '../invocation/command.ts'
-import { commonFlags, localFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { checkBackup, summaryText } from '../report/backup-summary.ts'
-import { bytesText } from '../report/bytes-text.ts'
-import { printableJson } from '../../support/escape.ts'
-import { momentFlags, namesMoment } from '../stream/time.ts'
-import { bytesOf, isOfApp } from '../terminal/backup-file.ts'
-import { namedPath } from '../terminal/named-file.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { countKeptOut } from '../undo/kept-out.ts'
+import { appSummaryText } from '../recovery/app-backup/summary.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { checkBackup, summaryText } from '../shell/report/backup-summary.ts'
+import { bytesText } from '../shell/report/bytes-text.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { momentFlags, namesMoment } from '../recovery/stream/time.ts'
+import { bytesOf, isOfApp } from '../shell/terminal/backup-file.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { countKeptOut } from '../recovery/undo/kept-out.ts'
 
 export const restoreCommand: Command = {
   name: 'restore',
@@ -59,7 +59,7 @@ export const restoreCommand: Command = {
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
     if (namesMoment(invocation, name !== '', invocation.switch('check'))) {
-      const { restoreMoment } = await import('../stream/restore-moment.ts')
+      const { restoreMoment } = await import('../recovery/stream/restore-moment.ts')
       await restoreMoment(invocation, terminal, stale).catch(inFlags)
       return exitCode.ok
     }
@@ -108,7 +108,7 @@ async function restoreApp(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<number> {
-  const { checkApp, mustBeEmpty, unpackApp } = await import('../app-backup/unpack.ts')
+  const { checkApp, mustBeEmpty, unpackApp } = await import('../recovery/app-backup/unpack.ts')
   const isCheck = invocation.switch('check')
   if (!isCheck && !invocation.has('data'))
     throw usageError("This is the backup of an app. Name the app's empty folder with --data.")

@@ -1,10 +1,10 @@
 /** `dynamesh revoke`: locks a peer out, or ends the tickets of a client. */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import { withAccess } from '../access/open-access.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../../support/escape.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printableJson } from '../../store/support/escape.ts'
 
 export const revokeCommand: Command = {
   name: 'revoke',

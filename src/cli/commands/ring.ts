@@ -1,15 +1,15 @@
 /** `dynamesh ring`: how the partitions are spread over the peers, or where one key lives. */
-import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 import type { KeyPlacement, RingInfo } from '../../store/api/status.ts'
 import type { MemberInfo } from '../../store/api/members.ts'
-import type { Command } from '../invocation/command.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { keyText, printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, keyFlags } from '../requests/request-options.ts'
-import { accessFlags, commonFlags, keyHelp } from '../invocation/shared-flags.ts'
-import { shortPeer } from '../report/short-peer.ts'
-import { bar, pairs, table } from '../terminal/table.ts'
+import { keyArgument, keyFlags } from '../data/requests/request-options.ts'
+import { accessFlags, commonFlags, keyHelp } from '../shell/invocation/shared-flags.ts'
+import { shortPeer } from '../shell/report/short-peer.ts'
+import { bar, pairs, table } from '../shell/terminal/table.ts'
 
 const BAR_WIDTH = 30
 

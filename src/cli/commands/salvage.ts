@@ -2,15 +2,15 @@
  * `dynamesh salvage`: tells what can be saved of a damaged data folder, and does it when asked to.
  */
 import type { DataRepair } from '../../platforms/nodejs/nodejs-repair.ts'
-import { counted } from '../../core/text/counted.ts'
-import type { Command } from '../invocation/command.ts'
-import { invocationText, shellQuoted } from '../invocation/invocation-text.ts'
-import { commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { bytesText } from '../report/bytes-text.ts'
-import { printableJson } from '../../support/escape.ts'
-import { namedPath } from '../terminal/named-file.ts'
-import { pairs } from '../terminal/table.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { invocationText, shellQuoted } from '../shell/invocation/invocation-text.ts'
+import { commonFlags, dataFolderDefault } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { bytesText } from '../shell/report/bytes-text.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
+import { pairs } from '../shell/terminal/table.ts'
 
 export const salvageCommand: Command = {
   name: 'salvage',

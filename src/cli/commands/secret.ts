@@ -1,9 +1,9 @@
 /** `dynamesh secret`: generates a cluster secret. */
 import { createSecret } from '../../platforms/secret.ts'
-import type { Command } from '../invocation/command.ts'
-import { printableJson } from '../../support/escape.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { commonFlags } from '../invocation/shared-flags.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { commonFlags } from '../shell/invocation/shared-flags.ts'
 
 export const secretCommand: Command = {
   name: 'secret',

@@ -3,22 +3,22 @@
  * with other defaults.
  */
 import process from 'node:process'
-import { StoreError } from '../../core/errors.ts'
-import { replicasMax, weightMax } from '../../core/limits.ts'
-import { exactMark } from '../../core/text/pasted-text.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { replicasMax, weightMax } from '../../dynamo/core/limits.ts'
+import { exactMark } from '../../dynamo/core/text/pasted-text.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { clusterOptions, hasInvite, isJoining } from '../access/cluster-options.ts'
-import { inspectInDemo } from '../demo/edge-inspector.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command, Flags, Invocation } from '../invocation/command.ts'
+import { inspectInDemo } from '../dev/demo/edge-inspector.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Flags, Invocation } from '../shell/invocation/command.ts'
 import { readConfigFile } from '../start/config-file.ts'
 import { controlClient } from '../access/control/client.ts'
 import { controlServer } from '../../platforms/nodejs/control/server.ts'
-import type { BackedUpPeer } from '../../platforms/nodejs/stream/server-backup.ts'
-import { exitCode } from '../outcome/exit-code.ts'
+import type { BackedUpPeer } from '../../platforms/nodejs/backup/server-backup.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
 import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
 import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
-import { clusterFlags, commonFlags, dataFolderDefault } from '../invocation/shared-flags.ts'
+import { clusterFlags, commonFlags, dataFolderDefault } from '../shell/invocation/shared-flags.ts'
 import { checkMetricsPort, operate } from '../start/operate.ts'
 import {
   reportEvents,
@@ -27,8 +27,8 @@ import {
   reportReady,
   startLogger
 } from '../start/start-report.ts'
-import { namedPath } from '../terminal/named-file.ts'
-import { untilInterrupted, type Terminal } from '../terminal/terminal.ts'
+import { namedPath } from '../shell/terminal/named-file.ts'
+import { untilInterrupted, type Terminal } from '../shell/terminal/terminal.ts'
 
 const portFlag = { kind: 'integer', value: 'PORT', min: 0, max: 65_535 } as const
 

@@ -1,12 +1,12 @@
 /** `dynamesh ticket`: lets one peer into a cluster with an authority. */
-import type { Role } from '../../core/members/ticket.ts'
+import type { Role } from '../../dynamo/core/members/ticket.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { clusterKey } from '../access/secrets.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Command } from '../invocation/command.ts'
-import { commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { printableJson } from '../../support/escape.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { printableJson } from '../../store/support/escape.ts'
 
 export const ticketCommand: Command = {
   name: 'ticket',

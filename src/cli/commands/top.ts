@@ -1,16 +1,16 @@
 /** `dynamesh top`: the keys and clients that cost the ring most. */
-import { isStoreError } from '../../core/errors.ts'
-import { topKeysMax } from '../../core/limits.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { topKeysMax } from '../../dynamo/core/limits.ts'
 import { withAccess } from '../access/open-access.ts'
 import type { TopReport } from '../../platforms/nodejs/control/ring-tools.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags } from '../invocation/shared-flags.ts'
-import { exitCode } from '../outcome/exit-code.ts'
-import { bytesText } from '../report/bytes-text.ts'
-import { largestTeams, type LargeTeam } from '../entries/largest-teams.ts'
-import { shortPeer } from '../report/short-peer.ts'
-import { printable, printableJson } from '../../support/escape.ts'
-import { table } from '../terminal/table.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
+import { exitCode } from '../shell/outcome/exit-code.ts'
+import { bytesText } from '../shell/report/bytes-text.ts'
+import { largestTeams, type LargeTeam } from '../data/entries/largest-teams.ts'
+import { shortPeer } from '../shell/report/short-peer.ts'
+import { printable, printableJson } from '../../store/support/escape.ts'
+import { table } from '../shell/terminal/table.ts'
 
 export const topCommand: Command = {
   name: 'top',

@@ -1,14 +1,14 @@
 /** `dynamesh watch`: follows the feed of a list, and prints each change. */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ChangesPage, ListItem } from '../../platforms/nodejs/control/list-pages.ts'
 import { withAccess } from '../access/open-access.ts'
-import type { Command } from '../invocation/command.ts'
-import { accessFlags, commonFlags, listHelp } from '../invocation/shared-flags.ts'
-import { exitCode, interruptedCode } from '../outcome/exit-code.ts'
-import { itemJson, itemLines } from '../report/item-lines.ts'
-import { listArgument } from '../requests/request-options.ts'
-import { keyText, printableJson } from '../../support/escape.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import type { Command } from '../shell/invocation/command.ts'
+import { accessFlags, commonFlags, listHelp } from '../shell/invocation/shared-flags.ts'
+import { exitCode, interruptedCode } from '../shell/outcome/exit-code.ts'
+import { itemJson, itemLines } from '../shell/report/item-lines.ts'
+import { listArgument } from '../data/requests/request-options.ts'
+import { keyText, printableJson } from '../../store/support/escape.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 export const watchCommand: Command = {
   name: 'watch',

@@ -1,5 +1,5 @@
 /** The users of `dynamesh/better-auth`. Their lists have hashes and tokens, so no table shows them. */
-import { accountsPrefix } from '../../core/members/grants.ts'
+import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
 import { accountsStore, findAccount, type Account } from '../access/accounts-store.ts'
 import type { Store } from './store.ts'
 

@@ -2,13 +2,13 @@
  * What the page asks of `dynamesh browse` if it joins as a peer: how to join the cluster, a ticket,
  * and the names of lists and keys.
  */
-import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { keyBytesMax } from '../../core/limits.ts'
-import { replicasOption } from '../../core/ring/full-replication.ts'
+import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { keyBytesMax } from '../../dynamo/core/limits.ts'
+import { replicasOption } from '../../dynamo/core/ring/full-replication.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { storedNames } from '../../store/operations/stored-names.ts'
+import { storedNames } from '../../store/peer/operations/stored-names.ts'
 import type { BrowseAnswer } from './pass.ts'
 
 /** The cluster that is browsed. */

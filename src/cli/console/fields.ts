@@ -1,6 +1,6 @@
 /** The fields of a question, checked. */
-import { fromBase64Url } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
+import { fromBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 
 export class Fields {
   readonly #given: ReadonlyMap<string, unknown>

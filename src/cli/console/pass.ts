@@ -7,10 +7,10 @@
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { isStoreError, type StoreError } from '../../core/errors.ts'
+import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
 import type { Refused } from './questions.ts'
-import { commandWords } from '../outcome/command-words.ts'
-import type { PageRoutes } from '../demo/page-server.ts'
+import { commandWords } from '../shell/outcome/command-words.ts'
+import type { PageRoutes } from '../dev/demo/page-server.ts'
 
 /** The JSON for a request that has the pass. `signal` aborts when the page has left. */
 export type BrowseAnswer = (request: IncomingMessage, signal: AbortSignal) => Promise<object>

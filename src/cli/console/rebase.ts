@@ -2,8 +2,8 @@
  * Makes the changes of a form to an entry that users have changed since the form was opened. The
  * operator raises 3 likes to 5 while Ada adds one, and the entry has 6.
  */
-import { StoreError } from '../../core/errors.ts'
-import { isSameJson } from '../../store/collections/data-types/dot-store.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { isSameJson } from '../../store/crdt/dot-store.ts'
 import type { Shape } from './questions.ts'
 
 interface Versions {

@@ -1,8 +1,8 @@
 /** Answers the questions of the console's page (`questions.ts`). */
 import type { IncomingMessage } from 'node:http'
-import { StoreError } from '../../core/errors.ts'
-import { valueBytesMax } from '../../core/limits.ts'
-import { writingAs } from '../../support/write-author.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { valueBytesMax } from '../../dynamo/core/limits.ts'
+import { writingAs } from '../../store/support/write-author.ts'
 import { operatorOf } from '../access/actions-operator.ts'
 import type { BrowseAnswer } from './pass.ts'
 import { addEntry, deleteEntry, editEntry, openEntry } from './entries.ts'

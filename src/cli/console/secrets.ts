@@ -1,5 +1,5 @@
 /** The lists and keys that the console never opens, because a reader could log in with what they have. */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import { isOfAccounts } from './accounts.ts'
 
 /** The inputs of jobs, and the results of their steps. */

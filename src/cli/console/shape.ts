@@ -1,6 +1,6 @@
 /** What kind of data type an app has given. A type has no name, so it is told by what it has. */
 import type { DataType } from '../../store/api/data-types.ts'
-import { emptyNode } from '../../store/collections/data-types/dot-store.ts'
+import { emptyNode } from '../../store/crdt/dot-store.ts'
 import type { Shape } from './questions.ts'
 
 /** A collection with a codec has no type, and is edited as JSON. */

@@ -1,10 +1,10 @@
 /** The data that the console shows: a way to the cluster, and the app's model if one is named. */
-import { toBase64Url } from '../../core/bytes/bytes.ts'
-import { partsOf } from '../../core/ring/two-part-key.ts'
-import { decodeUtf8, keyText } from '../../support/escape.ts'
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { decodeUtf8, keyText } from '../../store/support/escape.ts'
 import type { Access } from '../access/access.ts'
-import { EntryFormat, entryNameOf } from '../entries/entry-format.ts'
-import type { Model } from '../model/model.ts'
+import { EntryFormat, entryNameOf } from '../data/entries/entry-format.ts'
+import type { Model } from '../data/model/model.ts'
 import type { Named } from './questions.ts'
 
 export interface Store {

@@ -1,5 +1,5 @@
 /** The teams of an app, from the lists that its pages read. */
-import { isTeamId, userGroup } from '../../bindings/teams/ids.ts'
+import { isTeamId, userGroup } from '../../app/model/ids.ts'
 import {
   aboutId,
   membershipsIn,
@@ -7,15 +7,15 @@ import {
   userListName,
   type AboutRow,
   type MemberRow
-} from '../../bindings/teams/stored.ts'
-import { itemKey } from '../../core/ring/two-part-key.ts'
+} from '../../app/members/stored.ts'
+import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Entry } from '../../store/api/collections.ts'
-import { utf8 } from '../../support/text.ts'
-import { userBytesMax } from '../../support/user-name.ts'
-import { currentItems, currentKeys } from '../entries/current-items.ts'
-import type { Siblings } from '../entries/entry-format.ts'
-import { listOfParts, partsOfList } from '../model/list-name.ts'
-import { readableIn } from '../report/item-lines.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { userBytesMax } from '../../store/support/user-name.ts'
+import { currentItems, currentKeys } from '../data/entries/current-items.ts'
+import type { Siblings } from '../data/entries/entry-format.ts'
+import { listOfParts, partsOfList } from '../data/model/list-name.ts'
+import { readableIn } from '../shell/report/item-lines.ts'
 import type { Member, Team } from './questions.ts'
 import { named, type Store } from './store.ts'
 

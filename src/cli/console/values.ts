@@ -1,10 +1,10 @@
 /** What the console shows of a key's siblings: by the model if that can be, and else by themselves. */
-import { counted } from '../../core/text/counted.ts'
-import type { ReadableValue } from '../../store/operations/readable-values.ts'
-import { faultsIn } from '../../support/json-faults.ts'
-import { isSameData } from '../../support/same-data.ts'
-import type { EntryFormat, Siblings } from '../entries/entry-format.ts'
-import { readableIn } from '../report/item-lines.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
+import type { ReadableValue } from '../../store/peer/operations/readable-values.ts'
+import { faultsIn } from '../../app/runtime/json-faults.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import type { EntryFormat, Siblings } from '../data/entries/entry-format.ts'
+import { readableIn } from '../shell/report/item-lines.ts'
 import type { Cell } from './questions.ts'
 
 export interface Shown {

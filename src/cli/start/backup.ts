@@ -1,17 +1,17 @@
 /** `dynamesh start --backup`. */
-import { backupSettingsOf } from '../../bindings/backup/options.ts'
-import { restoreServer } from '../../platforms/nodejs/stream/restoring.ts'
+import { backupSettingsOf } from '../../app/server/backup/options.ts'
+import { restoreServer } from '../../platforms/nodejs/backup/restoring.ts'
 import {
   noteMissingBackup,
   startBackup,
   type ServerBackup
-} from '../../platforms/nodejs/stream/server-backup.ts'
+} from '../../platforms/nodejs/backup/server-backup.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { endEarlierTickets } from '../../store/operations/earlier-tickets.ts'
+import { endEarlierTickets } from '../../store/peer/operations/earlier-tickets.ts'
 import { isJoining } from '../access/cluster-options.ts'
-import type { Invocation } from '../invocation/command.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /** Checks the settings before the peer starts. The result stops the peer if it throws. */
 export function backingUp(

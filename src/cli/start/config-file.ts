@@ -4,12 +4,12 @@
  * and field.
  */
 import type { Node } from 'jsonc-parser'
-import { suggestion } from '../../core/text/did-you-mean.ts'
-import { StoreError } from '../../core/errors.ts'
-import { parseFlagText } from '../invocation/arguments.ts'
-import type { Flag, Flags, FlagValue } from '../invocation/command.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { readTextFile } from '../terminal/text-file.ts'
+import { suggestion } from '../../dynamo/core/text/did-you-mean.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { parseFlagText } from '../shell/invocation/arguments.ts'
+import type { Flag, Flags, FlagValue } from '../shell/invocation/command.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { readTextFile } from '../shell/terminal/text-file.ts'
 import { parseJsonSource, type Problem } from './config-syntax.ts'
 
 /** Largest configuration file in bytes; a larger one is refused. */

@@ -3,11 +3,11 @@
  * between comments.
  */
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { StoreError } from '../../core/errors.ts'
-import { meantSecret } from '../../store/input/secret.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { meantSecret } from '../../store/engine/input/secret.ts'
 import { secretsIn } from '../access/secret-lines.ts'
 import { readPrivateFile } from '../access/secrets.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /**
  * What follows `Bearer` in a header. Clients do not agree on how to send other characters than

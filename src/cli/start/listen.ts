@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
-import { StoreError } from '../../core/errors.ts'
-import { usageError } from '../invocation/arguments.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
 
 /** Ports of the command line's defaults. */
 export const defaultPorts: { readonly tcp: number; readonly webSocket: number } = {

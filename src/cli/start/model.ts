@@ -1,12 +1,12 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
-import { noteForBackEnds } from '../../bindings/jobs/hooked.ts'
-import { enforceRules } from '../../bindings/model/enforce.ts'
+import { noteForBackEnds } from '../../app/jobs/hooked.ts'
+import { enforceRules } from '../../app/validation/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { namesUnder } from '../../store/operations/stored-names.ts'
-import { printable } from '../../support/escape.ts'
-import { serversModelIn } from '../model/load-model.ts'
-import { reason } from '../terminal/named-file.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { namesUnder } from '../../store/peer/operations/stored-names.ts'
+import { printable } from '../../store/support/escape.ts'
+import { serversModelIn } from '../data/model/load-model.ts'
+import { reason } from '../shell/terminal/named-file.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /** To be called before the peer joins: a start that fails afterwards leaves a member behind. */
 export async function enforcing(terminal: Terminal, file: string): Promise<(peer: Peer) => void> {

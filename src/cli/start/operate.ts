@@ -4,10 +4,10 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import type { ControlledPeer } from '../../platforms/nodejs/control/server.ts'
-import { usageError } from '../invocation/arguments.ts'
-import type { Invocation } from '../invocation/command.ts'
-import { printableJson } from '../../support/escape.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Invocation } from '../shell/invocation/command.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 import { checkPort, hostAddress } from './listen.ts'
 
 /** To be called before the peer joins: a start that fails afterwards leaves a member behind. */

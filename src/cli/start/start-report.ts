@@ -5,14 +5,14 @@
 import process from 'node:process'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerStatus } from '../../store/api/status.ts'
-import { printableJson } from '../../support/escape.ts'
-import { invocationText, shellQuoted, typedPath } from '../invocation/invocation-text.ts'
-import { dataFolderDefault } from '../invocation/shared-flags.ts'
-import { hasMoves, isMoved, MoveLines, movesText } from '../report/move-lines.ts'
-import { shortPeer } from '../report/short-peer.ts'
-import { pairs } from '../terminal/table.ts'
-import type { Terminal } from '../terminal/terminal.ts'
-import { terminalLogger, type TerminalLogger } from '../report/terminal-logger.ts'
+import { printableJson } from '../../store/support/escape.ts'
+import { invocationText, shellQuoted, typedPath } from '../shell/invocation/invocation-text.ts'
+import { dataFolderDefault } from '../shell/invocation/shared-flags.ts'
+import { hasMoves, isMoved, MoveLines, movesText } from '../shell/report/move-lines.ts'
+import { shortPeer } from '../shell/report/short-peer.ts'
+import { pairs } from '../shell/terminal/table.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
+import { terminalLogger, type TerminalLogger } from '../shell/report/terminal-logger.ts'
 
 /** Tells that the peer is running. */
 export async function reportReady(

@@ -1,6 +1,6 @@
 /** Collects what is wrong with a file, so that one run names several mistakes. */
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { reasonOf } from '../../support/text.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { reasonOf } from '../../store/support/text.ts'
 import type { RecordText } from './record-texts.ts'
 
 type Place = Omit<RecordText, 'text'>

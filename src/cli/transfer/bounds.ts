@@ -1,5 +1,5 @@
 /** The bounds of a file that is imported or exported. */
-import { valueBytesMax } from '../../core/limits.ts'
+import { valueBytesMax } from '../../dynamo/core/limits.ts'
 
 /** A key may have several values, and JSON may spend six characters on a byte. */
 export const recordCharactersMax: number = 32 * valueBytesMax

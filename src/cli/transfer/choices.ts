@@ -1,6 +1,6 @@
 /** The flags that say how a file is read or written, where the file and the model do not tell. */
-import { usageError } from '../invocation/arguments.ts'
-import type { Flags, Invocation } from '../invocation/command.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Flags, Invocation } from '../shell/invocation/command.ts'
 
 export const separators = { comma: ',', semicolon: ';', tab: '\t', bar: '|' } as const
 const kinds = ['text', 'number', 'flag', 'date', 'json'] as const

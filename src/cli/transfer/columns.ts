@@ -1,5 +1,5 @@
 /** Which column of a file has the id, and which field each other column goes into. */
-import { RecentMap } from '../../core/containers/recent-map.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { columnsMax } from './bounds.ts'
 import type { ImportChoices, Kind } from './choices.ts'
 import type { Field } from './values/field.ts'

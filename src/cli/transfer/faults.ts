@@ -1,5 +1,5 @@
 /** Errors about a file's content, and how they quote it. */
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 
 const [charactersMax, namesMax] = [60, 30]
 

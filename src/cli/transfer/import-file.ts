@@ -1,8 +1,8 @@
 /** The file of an import, as records that can be read several times without being held. */
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { usageError } from '../invocation/arguments.ts'
-import { bytesOf } from '../terminal/backup-file.ts'
-import { encodingOf } from '../terminal/text-file.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import { bytesOf } from '../shell/terminal/backup-file.ts'
+import { encodingOf } from '../shell/terminal/text-file.ts'
 import type { BadRecords } from './bad-records.ts'
 import type { ImportChoices } from './choices.ts'
 import { csvEncoding, decodedChunks, type CsvEncoding } from './csv/encoding.ts'

@@ -1,12 +1,12 @@
 /** Keeps an import from filling a list that no page reads, because its team does not exist. */
-import { teamOfName } from '../../bindings/teams/ids.ts'
-import { RecentMap } from '../../core/containers/recent-map.ts'
-import { StoreError } from '../../core/errors.ts'
+import { teamOfName } from '../../app/model/ids.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Access } from '../access/access.ts'
-import { placeOf } from '../entries/selection.ts'
-import { teamExists } from '../entries/team-names.ts'
-import { partsOfList } from '../model/list-name.ts'
-import type { Model } from '../model/model.ts'
+import { placeOf } from '../data/entries/selection.ts'
+import { teamExists } from '../data/entries/team-names.ts'
+import { partsOfList } from '../data/model/list-name.ts'
+import type { Model } from '../data/model/model.ts'
 
 const teamsMax = 50_000
 

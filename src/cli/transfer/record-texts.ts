@@ -2,8 +2,8 @@
  * Cuts a file into the texts of its records, without holding more than one. The records may be
  * lines, the elements of an array, or objects of several lines each, as `jq` prints them.
  */
-import type { StoreError } from '../../core/errors.ts'
-import { encodingOf } from '../terminal/text-file.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import { encodingOf } from '../shell/terminal/text-file.ts'
 import { recordCharactersMax } from './bounds.ts'
 import { badFile } from './faults.ts'
 

@@ -1,10 +1,10 @@
 /** What an import has to write, so that a key has the value of a record. */
-import { equalBytes } from '../../core/bytes/bytes.ts'
-import { keptExpiryMs } from '../../core/versions/overdue.ts'
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
-import type { Current } from '../entries/current-items.ts'
-import { siblingOf, valuesOf, type EntryFormat } from '../entries/entry-format.ts'
-import { wreckedBy } from '../entries/wrecking.ts'
+import type { Current } from '../data/entries/current-items.ts'
+import { siblingOf, valuesOf, type EntryFormat } from '../data/entries/entry-format.ts'
+import { wreckedBy } from '../data/entries/wrecking.ts'
 import { bad } from './faults.ts'
 import { unknownList, type ImportedRecord } from './records.ts'
 

@@ -6,15 +6,20 @@
  * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for byte.
  * A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
  */
-import { partsOf } from '../../core/ring/two-part-key.ts'
-import { keptExpiryMs } from '../../core/versions/overdue.ts'
-import { json } from '../../store/collections/json-codec.ts'
-import { readableValues } from '../../store/operations/readable-values.ts'
-import { decodeUtf8, keyText } from '../../support/escape.ts'
-import { keyBytes, valueBytes } from '../../support/key-input.ts'
-import { kindOf } from '../../support/text.ts'
-import { entryNameOf, valuesOf, type EntryFormat, type Siblings } from '../entries/entry-format.ts'
-import { typedKey } from '../requests/request-options.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { readableValues } from '../../store/peer/operations/readable-values.ts'
+import { decodeUtf8, keyText } from '../../store/support/escape.ts'
+import { keyBytes, valueBytes } from '../../store/support/key-input.ts'
+import { kindOf } from '../../store/support/text.ts'
+import {
+  entryNameOf,
+  valuesOf,
+  type EntryFormat,
+  type Siblings
+} from '../data/entries/entry-format.ts'
+import { typedKey } from '../data/requests/request-options.ts'
 import { bad } from './faults.ts'
 import type { Field } from './values/field.ts'
 

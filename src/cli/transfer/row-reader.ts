@@ -1,6 +1,6 @@
 /** Makes the record of an import from a row of CSV or an object of JSON, by the model and the flags. */
 import { hash } from 'node:crypto'
-import { entryNameOf } from '../entries/entry-format.ts'
+import { entryNameOf } from '../data/entries/entry-format.ts'
 import type { ImportChoices } from './choices.ts'
 import { Columns, ownColumns } from './columns.ts'
 import { bad, listed } from './faults.ts'

@@ -1,11 +1,11 @@
 /** Copies the accounts of Better Auth from an SQLite file into the store, as often as is wanted. */
 import type { DatabaseSync } from 'node:sqlite'
-import { basicSchema, userTable, type Row } from '../../bindings/accounts/schema.ts'
-import { itemsOf, listOf, type Store } from '../../bindings/accounts/store.ts'
-import { Tables } from '../../bindings/accounts/tables.ts'
-import { majorityOf } from '../../bindings/agree/paxos.ts'
-import { isStoreError, StoreError } from '../../core/errors.ts'
-import { reasonOf } from '../../support/text.ts'
+import { basicSchema, userTable, type Row } from '../../integrations/better-auth/schema.ts'
+import { itemsOf, listOf, type Store } from '../../integrations/better-auth/store.ts'
+import { Tables } from '../../integrations/better-auth/tables.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { reasonOf } from '../../store/support/text.ts'
 
 export interface CopyParts {
   readonly store: Store

@@ -3,8 +3,8 @@ import {
   browserStorageBytesMaxDefault,
   neighboursMaxBrowser,
   settleMsBrowser
-} from '../../core/limits.ts'
-import type { PlatformDefaults } from '../../store/runtime/platform.ts'
+} from '../../dynamo/core/limits.ts'
+import type { PlatformDefaults } from '../../store/engine/runtime/platform.ts'
 
 /** Workers have no WebRTC. Other tabs reach them through a relay. */
 const listen =

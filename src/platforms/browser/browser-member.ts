@@ -10,4 +10,4 @@ export {
   memberTransports,
   usesTurn
 } from '../../adapters/libp2p/member-transports.browser.ts'
-export { memberCode } from '../../store/service/member-code.ts'
+export { memberCode } from '../../store/peer/service/member-code.ts'

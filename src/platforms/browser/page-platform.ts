@@ -6,8 +6,8 @@ import { tabStorage } from '../../adapters/indexeddb/tab-storage.ts'
 import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { workerClock } from '../../adapters/system/worker-clock.ts'
-import { StoreError } from '../../core/errors.ts'
-import type { PeerPlatform } from '../../store/service/member-code.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { PeerPlatform } from '../../store/peer/service/member-code.ts'
 import { browserDefaults } from './browser-defaults.ts'
 
 export type PageParts = Pick<

@@ -4,4 +4,4 @@
  */
 export * from '../browser/browser-member.ts'
 export * as firstDatabase from '../../adapters/indexeddb/earlier-releases/first-database.ts'
-export * as migration from '../../store/disk/earlier-releases/migration/migration.ts'
+export * as migration from '../../store/engine/disk/earlier-releases/migration/migration.ts'

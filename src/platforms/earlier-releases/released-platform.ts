@@ -1,6 +1,6 @@
 /** What `nodejsPlatform()` and `browserPlatform()` offer to programs of 0.3.0. */
-import type { MemberPeer } from '../../protocol/roles/member-peer.ts'
-import type { PeerPlatform } from '../../store/service/member-code.ts'
+import type { MemberPeer } from '../../dynamo/protocol/roles/member-peer.ts'
+import type { PeerPlatform } from '../../store/peer/service/member-code.ts'
 
 export interface ReleasedPlatform extends PeerPlatform {
   /** The owners' side of the protocol, which a peer takes from `loadMemberCode`. */

@@ -4,13 +4,13 @@
  */
 import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { fromBase64Url, toBase64Url } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { isKeyId } from '../../core/identifiers.ts'
-import { bareToken } from '../../core/text/pasted-text.ts'
-import type { Identity } from '../../ports/identity.ts'
+import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { isKeyId } from '../../dynamo/core/identifiers.ts'
+import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
+import type { Identity } from '../../dynamo/ports/identity.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
-import { issuedTicket } from '../../store/access/issuing.ts'
+import { issuedTicket } from '../../store/engine/access/issuing.ts'
 
 const keyPrefix = 'dynamesh-key-'
 

@@ -2,7 +2,7 @@
 import { filesystemStorage } from '../../adapters/filesystem/filesystem-storage.ts'
 import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { ensureSeed } from '../../store/disk/storage-state.ts'
+import { ensureSeed } from '../../store/engine/disk/storage-state.ts'
 
 /**
  * A folder without a key pair gets one, and belongs to no cluster yet. Throws what opening a

@@ -4,7 +4,7 @@
  */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { repairFolder } from '../../adapters/filesystem/salvage/repair-folder.ts'
-import { describeStorage } from '../../store/disk/storage-state.ts'
+import { describeStorage } from '../../store/engine/disk/storage-state.ts'
 
 /** A prepared repair of a data folder, to apply or discard; see `repairFolder`. */
 export interface DataRepair {

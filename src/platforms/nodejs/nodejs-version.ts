@@ -4,7 +4,7 @@
  * modules are evaluated in the order of their imports.
  */
 import { nodeVersionProblem } from './nodejs-requirement.ts'
-import { StoreError } from '../../core/errors.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 
 const problem = nodeVersionProblem(process.versions.node)
 if (problem !== undefined) throw new StoreError('ERR_NODE_VERSION', problem)

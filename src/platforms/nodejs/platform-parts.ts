@@ -4,20 +4,22 @@ import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.
 import { nodejsVerifier } from '../../adapters/identity/ed25519-verifier.nodejs.ts'
 import { filesystemStorage } from '../../adapters/filesystem/filesystem-storage.ts'
 import { checkAddress, isLocal } from '../../adapters/libp2p/addresses.ts'
-import { neighboursMaxNodejs } from '../../core/limits.ts'
+import { neighboursMaxNodejs } from '../../dynamo/core/limits.ts'
 import { libp2pNetwork, type Libp2pNetworkOptions } from '../../adapters/libp2p/network.ts'
 import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
-import { Inspector } from '../../protocol/inspection/inspector.ts'
-import { memberCode } from '../../store/service/member-code.ts'
+import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
+import { memberCode } from '../../store/peer/service/member-code.ts'
 import { releasedPlatform, type ReleasedPlatform } from '../earlier-releases/released-platform.ts'
-import { rowMigration } from '../../store/disk/earlier-releases/row-migration.ts'
+import { rowMigration } from '../../store/engine/disk/earlier-releases/row-migration.ts'
 
 export function platformWith(
   network: Pick<Libp2pNetworkOptions, 'transports' | 'published'>
 ): ReleasedPlatform {
-  rowMigration.provide(() => import('../../store/disk/earlier-releases/migration/migration.ts'))
+  rowMigration.provide(
+    () => import('../../store/engine/disk/earlier-releases/migration/migration.ts')
+  )
   const clock = systemClock()
   const random = systemRandom()
   return releasedPlatform({

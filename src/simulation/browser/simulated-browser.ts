@@ -6,12 +6,12 @@
  * only the tab that has opened the database last can write to it. And only the peer that has
  * started last is on the network.
  */
-import { StoreError } from '../../core/errors.ts'
-import type { Prng } from '../../core/prng.ts'
-import type { NetworkHandlers } from '../../ports/network.ts'
-import type { Storage } from '../../ports/storage.ts'
-import type { StoredRows } from '../../store/local/stored-view.ts'
-import type { JoiningNetwork } from '../../store/runtime/platform.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { NetworkHandlers } from '../../dynamo/ports/network.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
+import type { StoredRows } from '../../store/sync/local/stored-view.ts'
+import type { JoiningNetwork } from '../../store/engine/runtime/platform.ts'
 import type { PeerRun } from '../cluster/peer-run.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { SimulatedOrigin, type Recipient } from './simulated-origin.ts'

@@ -3,8 +3,8 @@
  * of each sender, but everything takes a moment to reach a tab, and a tab that does not run gets it
  * only when it runs again.
  */
-import type { Prng } from '../../core/prng.ts'
-import type { Channel, IfHeld, LockRequest, Origin } from '../../ports/origin.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { Channel, IfHeld, LockRequest, Origin } from '../../dynamo/ports/origin.ts'
 import type { VirtualTime } from '../cluster/virtual-time.ts'
 
 /** A tab, as the browser knows it. */

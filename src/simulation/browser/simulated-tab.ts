@@ -1,22 +1,22 @@
 /**
  * One tab of a simulated browser, from loading its page to closing it. It runs the code that real
- * tabs run (`store/tabs`), on a platform like that of `platforms/browser`.
+ * tabs run (`store/peer/tabs`), on a platform like that of `platforms/browser`.
  *
  * Everything reaches it through {@link SimulatedTab.input}, one task at a time. The tasks wait
  * while it is frozen or hangs, and are dropped once it has ended.
  */
-import type { Prng } from '../../core/prng.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { checkPeerOptions } from '../../store/input/options.ts'
-import * as outbox from '../../store/outbox/stored-overlay.ts'
-import { PublicPeer } from '../../store/peer.ts'
-import type { PeerPlatform } from '../../store/service/member-code.ts'
-import { pause } from '../../store/runtime/wait.ts'
-import { libraryVersion } from '../../store/tabs/channel.ts'
-import { lead, type Term } from '../../store/tabs/leader.ts'
-import { TabLink } from '../../store/tabs/tab-link.ts'
-import { Tab } from '../../store/tabs/tab.ts'
+import { checkPeerOptions } from '../../store/engine/input/options.ts'
+import * as outbox from '../../store/sync/outbox/stored-overlay.ts'
+import { PublicPeer } from '../../store/peer/peer.ts'
+import type { PeerPlatform } from '../../store/peer/service/member-code.ts'
+import { pause } from '../../store/engine/runtime/wait.ts'
+import { libraryVersion } from '../../store/peer/tabs/channel.ts'
+import { lead, type Term } from '../../store/peer/tabs/leader.ts'
+import { TabLink } from '../../store/peer/tabs/tab-link.ts'
+import { Tab } from '../../store/peer/tabs/tab.ts'
 import type { SimulatedBrowser } from './simulated-browser.ts'
 import type { Recipient } from './simulated-origin.ts'
 

@@ -5,7 +5,7 @@
  *
  * So it catches a cluster whose contexts are wrong.
  */
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 
 /** What a client knows about a write of its own. */
 export type WriteState = 'open' | 'acknowledged' | 'uncertain' | 'refused'

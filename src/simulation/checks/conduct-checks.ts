@@ -6,28 +6,28 @@
  * is perfect and where at most whole peers come and go: a call succeeds while enough peers are up,
  * a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
  */
-import { toHex, toMapKey } from '../../core/bytes/bytes.ts'
-import { covers } from '../../core/versions/causal-context.ts'
-import { compareDots, type Dot } from '../../core/versions/dot.ts'
-import { contextActorsMax } from '../../core/limits.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { toHex, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { covers } from '../../dynamo/core/versions/causal-context.ts'
+import { compareDots, type Dot } from '../../dynamo/core/versions/dot.ts'
+import { contextActorsMax } from '../../dynamo/core/limits.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import {
   compareMembers,
   memberContentHash,
   type MemberRecord
-} from '../../core/members/member-record.ts'
-import { maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
+} from '../../dynamo/core/members/member-record.ts'
+import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import { partitionOfKey } from '../../dynamo/protocol/partition/routing.ts'
 import type { Uplink } from '../cluster/uplinks.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
-import { parseHintKey } from '../../protocol/handoff/hint-keys.ts'
-import { bytesOfKey } from '../run/client-keys.ts'
+import { keyOfRow, prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { parseHintKey } from '../../dynamo/protocol/handoff/hint-keys.ts'
+import { bytesOfKey } from '../cluster/client-keys.ts'
 import { ReadRepairChecks } from './read-repair-checks.ts'
-import type { AskedCall, GetAnswer, PutAnswer } from '../run/client-call.ts'
+import type { AskedCall, GetAnswer, PutAnswer } from '../cluster/client-call.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 
 /** Faults of calm runs. */

@@ -3,11 +3,11 @@
  * nobody else holds anything of it, no hint remains, and all peers see the same members and the
  * same ring.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
-import { encodeRecord } from '../../core/versions/record-writing.ts'
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import type { StoredRecord, WholeRecord } from '../../dynamo/core/versions/record.ts'
+import { encodeRecord } from '../../dynamo/core/versions/record-writing.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { describeRecord } from '../run/trace.ts'
+import { describeRecord } from '../cluster/trace.ts'
 
 /** A sentence for everything that has not converged. */
 export function divergences(cluster: Cluster, keys: Iterable<string>): readonly string[] {

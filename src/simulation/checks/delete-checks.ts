@@ -7,25 +7,25 @@
  * Peers that have never met the others have their own cluster time. To the others, their deletes
  * look older by the difference.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import { covers, type CausalContext } from '../../core/versions/causal-context.ts'
-import { formatDot } from '../../core/versions/dot.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import { reapedRememberedMs } from '../../core/limits.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { covers, type CausalContext } from '../../dynamo/core/versions/causal-context.ts'
+import { formatDot } from '../../dynamo/core/versions/dot.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { reapedRememberedMs } from '../../dynamo/core/limits.ts'
 import {
   emptyRecord,
   isDeleted,
   maximalSiblings,
   type StoredRecord
-} from '../../core/versions/record.ts'
-import { recordHash } from '../../core/versions/record-hash.ts'
-import type { BatchOperation, ProtocolEvent } from '../../protocol/machine/effect.ts'
-import { silenceMsMin } from '../../protocol/membership/cluster-time.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
-import { keyOfRow, prefixes, rowKey } from '../../protocol/machine/storage-layout.ts'
-import { parseTombstoneKey } from '../../protocol/replica/tombstone-index.ts'
+} from '../../dynamo/core/versions/record.ts'
+import { recordHash } from '../../dynamo/core/versions/record-hash.ts'
+import type { BatchOperation, ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import { silenceMsMin } from '../../dynamo/protocol/membership/cluster-time.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import { keyOfRow, prefixes, rowKey } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { parseTombstoneKey } from '../../dynamo/protocol/replica/tombstone-index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { describeRecord, keyText } from '../run/trace.ts'
+import { describeRecord, keyText } from '../cluster/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 

@@ -8,13 +8,13 @@
  * Applies only without disk faults, and within one run and ring of the owner. Otherwise the owner
  * may have lost the first write before the second.
  */
-import { replicaOf, type PeerId } from '../../core/identifiers.ts'
-import { formatDot } from '../../core/versions/dot.ts'
-import type { WholeRecord } from '../../core/versions/record.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import { lastWritten } from '../../support/last-write-wins.ts'
+import { replicaOf, type PeerId } from '../../dynamo/core/identifiers.ts'
+import { formatDot } from '../../dynamo/core/versions/dot.ts'
+import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import { lastWritten } from '../../store/support/last-write-wins.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { AskedCall, GetAnswer, PutAnswer } from '../run/client-call.ts'
+import type { AskedCall, GetAnswer, PutAnswer } from '../cluster/client-call.ts'
 
 interface Write {
   /** The coordinator, in one run and one ring. */

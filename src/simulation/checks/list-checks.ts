@@ -3,7 +3,7 @@
  * in small pages.
  */
 import type { Cluster } from '../cluster/cluster.ts'
-import { valuesOf } from '../run/client-call.ts'
+import { valuesOf } from '../cluster/client-call.ts'
 import { agreedRecord } from './convergence.ts'
 
 /** Small, so that pages end between any two items. */

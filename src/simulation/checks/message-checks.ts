@@ -1,6 +1,6 @@
 /** Checks that messages stay small, however large their records are. */
-import { bytesAtHand, type StoredRecord } from '../../core/versions/record.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
+import { bytesAtHand, type StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 
 /** What is wrong with a message that has more values of one record than a part may have. */
 export function oversized(message: Message, partBytesMax: number): string | undefined {

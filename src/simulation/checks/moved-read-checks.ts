@@ -6,11 +6,11 @@
  * Not checked: requests through a peer that has met no member yet, and writes held by fallbacks,
  * which reach the owners later.
  */
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { AskedCall, GetAnswer, PutAnswer } from '../run/client-call.ts'
+import type { AskedCall, GetAnswer, PutAnswer } from '../cluster/client-call.ts'
 import type { CausalHistory } from './causal-history.ts'
 
 interface AcknowledgedWrite {

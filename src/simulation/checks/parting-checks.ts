@@ -18,18 +18,18 @@
  * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is
  *   unknown.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import type { CausalContext } from '../../core/versions/causal-context.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import { decodeMember } from '../../core/members/member-record.ts'
-import { isGone } from '../../core/members/member-status.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
-import type { BatchOperation, ProtocolEvent } from '../../protocol/machine/effect.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import { keyOfRow, memberKey, prefixes } from '../../protocol/machine/storage-layout.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { CausalContext } from '../../dynamo/core/versions/causal-context.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { decodeMember } from '../../dynamo/core/members/member-record.ts'
+import { isGone } from '../../dynamo/core/members/member-status.ts'
+import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { BatchOperation, ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import { partitionOfKey } from '../../dynamo/protocol/partition/routing.ts'
+import { keyOfRow, memberKey, prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AskedOperation } from '../cluster/simulated-storage.ts'
-import { describeRecord, keyText } from '../run/trace.ts'
+import { describeRecord, keyText } from '../cluster/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 

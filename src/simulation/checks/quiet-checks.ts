@@ -2,10 +2,14 @@
  * Checks a converged, idle cluster: no repairs or moves, no unfinished work, and no structure above
  * its limit. A violation would cost an idle cluster traffic or memory for ever.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { hintBytesPerTargetMax, rememberedRequestsMax, rowCacheMax } from '../../core/limits.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import {
+  hintBytesPerTargetMax,
+  rememberedRequestsMax,
+  rowCacheMax
+} from '../../dynamo/core/limits.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 /** Time for abandoned gets and puts to finish. */

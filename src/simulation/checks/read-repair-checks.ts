@@ -3,19 +3,19 @@
  * a broken read repair in the final state, so this watches messages. Not checked: repairs based on
  * replies that arrive after the answer, and reads followed by a ring change.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import {
   covers,
   emptyContext,
   joinContexts,
   type CausalContext
-} from '../../core/versions/causal-context.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { StoredRecord } from '../../core/versions/record.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
-import type { AskedCall, GetAnswer } from '../run/client-call.ts'
-import { bytesOfKey } from '../run/client-keys.ts'
+} from '../../dynamo/core/versions/causal-context.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import type { AskedCall, GetAnswer } from '../cluster/client-call.ts'
+import { bytesOfKey } from '../cluster/client-keys.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 export interface ReadRepairParts {

@@ -9,26 +9,26 @@ import {
   emptyContext,
   joinContexts,
   type CausalContext
-} from '../../core/versions/causal-context.ts'
-import { decodeUtf8 } from '../../core/bytes/codec.ts'
-import { compareDots, formatDot, type Dot } from '../../core/versions/dot.ts'
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
+} from '../../dynamo/core/versions/causal-context.ts'
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { compareDots, formatDot, type Dot } from '../../dynamo/core/versions/dot.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import {
   maximalSiblings,
   type Sibling,
   type StoredRecord,
   type WholeRecord
-} from '../../core/versions/record.ts'
-import { isWhole } from '../../core/versions/record-values.ts'
-import { contextActorsMax, seenWritesMax } from '../../core/limits.ts'
-import type { BatchOperation } from '../../protocol/machine/effect.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
-import { keyOfRow } from '../../protocol/machine/storage-layout.ts'
+} from '../../dynamo/core/versions/record.ts'
+import { isWhole } from '../../dynamo/core/versions/record-values.ts'
+import { contextActorsMax, seenWritesMax } from '../../dynamo/core/limits.ts'
+import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import { keyOfRow } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { CausalHistory, TrueWrite } from './causal-history.ts'
-import type { ListAnswer, PutAnswer } from '../run/client-call.ts'
-import { bytesOfKey } from '../run/client-keys.ts'
-import { keyText } from '../run/trace.ts'
+import type { ListAnswer, PutAnswer } from '../cluster/client-call.ts'
+import { bytesOfKey } from '../cluster/client-keys.ts'
+import { keyText } from '../cluster/trace.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
 const PROBLEMS_MAX = 20

@@ -2,11 +2,11 @@
  * A disk invariant: each stored partition sum equals the sum of that partition's index rows.
  * Partitions that are marked as outdated or have an unreadable row are skipped.
  */
-import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { positionBytes } from '../../core/ring/position.ts'
-import { equalSums, noSum } from '../../core/merkle/trie-sum.ts'
-import { partitionOfSumKey, sumOfRow } from '../../protocol/partition/partition-sums.ts'
-import { prefixes, summedKey } from '../../protocol/machine/storage-layout.ts'
+import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
+import { positionBytes } from '../../dynamo/core/ring/position.ts'
+import { equalSums, noSum } from '../../dynamo/core/merkle/trie-sum.ts'
+import { partitionOfSumKey, sumOfRow } from '../../dynamo/protocol/partition/partition-sums.ts'
+import { prefixes, summedKey } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 

@@ -9,23 +9,23 @@
  *     cluster.crash(ada)
  *     const { values } = await cluster.get(ben, 'cart')      // ['milk']
  */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { assert } from '../../core/errors.ts'
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import { tombstoneGraceMsDefault } from '../../core/limits.ts'
-import { prng, type Prng } from '../../core/prng.ts'
-import { isPassing } from '../../core/members/member-record.ts'
-import type { CausalContext } from '../../core/versions/causal-context.ts'
-import type { Seen, WholeRecord } from '../../core/versions/record.ts'
-import { contextSeal } from '../../core/versions/context-token.ts'
-import type { ContextSeal } from '../../core/versions/context-seal.ts'
-import type { BatchOperation, Effect, ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { ClusterConfiguration } from '../../protocol/membership/hello.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { assert } from '../../dynamo/core/errors.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import { tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
+import { prng, type Prng } from '../../dynamo/core/prng.ts'
+import { isPassing } from '../../dynamo/core/members/member-record.ts'
+import type { CausalContext } from '../../dynamo/core/versions/causal-context.ts'
+import type { Seen, WholeRecord } from '../../dynamo/core/versions/record.ts'
+import { contextSeal } from '../../dynamo/core/versions/context-token.ts'
+import type { ContextSeal } from '../../dynamo/core/versions/context-seal.ts'
+import type { BatchOperation, Effect, ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { ClusterConfiguration } from '../../dynamo/protocol/membership/hello.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import { keyOfRow, prefixes } from '../../protocol/machine/storage-layout.ts'
+import { partitionOfKey } from '../../dynamo/protocol/partition/routing.ts'
+import { keyOfRow, prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
 import {
   readKey,
   readList,
@@ -41,8 +41,8 @@ import {
   type PutAnswer,
   type PutInput,
   type Shown
-} from '../run/client-call.ts'
-import { bytesOfKey } from '../run/client-keys.ts'
+} from './client-call.ts'
+import { bytesOfKey } from './client-keys.ts'
 import { sharedWork } from './shared-work.ts'
 import { peerName } from './simulated-identity.ts'
 import { goodNetwork, SimulatedNetwork, type NetworkQuality } from './simulated-network.ts'
@@ -54,10 +54,10 @@ import {
   type DiskDelays,
   type Unsynced
 } from './simulated-storage.ts'
-import { describeEvent, describeMessage, keyText, Trace } from '../run/trace.ts'
+import { describeEvent, describeMessage, keyText, Trace } from './trace.ts'
 import { storedCopy } from './stored-copy.ts'
 import { VirtualTime } from './virtual-time.ts'
-import { replicasOfAll } from '../../core/ring/full-replication.ts'
+import { replicasOfAll } from '../../dynamo/core/ring/full-replication.ts'
 
 export interface ClusterOptions {
   /** @default 1 */

@@ -6,9 +6,9 @@
  * The model covers the degrees of the mesh, the flood of an author to all its connections, the
  * memory of what was seen, IHAVE and IWANT. Scores are left out: nobody in a simulation misbehaves.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { gossipLazyMin, gossipLazyShare } from '../../core/limits.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { gossipLazyMin, gossipLazyShare } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /** The defaults of gossipsub. */

@@ -1,7 +1,7 @@
 /**
  * The clock of one peer: its monotonic time may run fast or slow, its wall time may be anything.
  */
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /** Milliseconds since 1970 at the start of every simulation. */

@@ -2,16 +2,21 @@
  * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature
  * are pure functions, so a thousand peers need each result only once.
  */
-import { equalBytes } from '../../core/bytes/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import {
   decodeMember,
   type MemberRecord,
   type MemberVerifier
-} from '../../core/members/member-record.ts'
-import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
-import { type Message, readMessage } from '../../protocol/wire/messages.ts'
-import type { RingFunction } from '../../protocol/membership/neighbourhood.ts'
+} from '../../dynamo/core/members/member-record.ts'
+import {
+  createRing,
+  type Ring,
+  type RingMember,
+  type RingOptions
+} from '../../dynamo/core/ring/ring.ts'
+import { type Message, readMessage } from '../../dynamo/protocol/wire/messages.ts'
+import type { RingFunction } from '../../dynamo/protocol/membership/neighbourhood.ts'
 import { simulatedVerifier } from './simulated-identity.ts'
 
 export interface SharedWork {

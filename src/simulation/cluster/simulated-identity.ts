@@ -3,11 +3,11 @@
  * bytes: cheap, deterministic, and enough to tell a record that was altered. Nobody in a simulation
  * forges.
  */
-import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { sha256 } from '../../core/bytes/hash.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { MemberSigner, MemberVerifier } from '../../core/members/member-record.ts'
+import { concatBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { MemberSigner, MemberVerifier } from '../../dynamo/core/members/member-record.ts'
 
 const SIGNATURE_BYTES = 16
 

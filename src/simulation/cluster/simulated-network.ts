@@ -5,10 +5,10 @@
  * it happened. Peers that are wanted are dialled again and again, others when something is sent to
  * them; where there are too many, connections that nobody wants end.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../core/limits.ts'
-import type { Prng } from '../../core/prng.ts'
-import { link, LinkFaults } from '../faults/link-faults.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import { link, LinkFaults } from './link-faults.ts'
 import { GossipMesh, type GossipStatistics } from './gossip-mesh.ts'
 import { Uplinks } from './uplinks.ts'
 import type { VirtualTime } from './virtual-time.ts'

@@ -2,11 +2,11 @@
  * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after
  * the other (`peer-run.ts`). It can crash at any effect or pause, and its timers may fire late.
  */
-import { isStoreError } from '../../core/errors.ts'
-import type { PeerId, RequestId } from '../../core/identifiers.ts'
-import { numberedRequest } from '../../core/request-names.ts'
-import type { PutOutcome } from '../../protocol/machine/effect.ts'
-import type { RingPeer } from '../../protocol/ring-peer.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import { numberedRequest } from '../../dynamo/core/request-names.ts'
+import type { PutOutcome } from '../../dynamo/protocol/machine/effect.ts'
+import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import {
   getOutcome,
@@ -14,7 +14,7 @@ import {
   type CallOutcome,
   type GetCall,
   type PutCall
-} from '../run/byte-calls.ts'
+} from './byte-calls.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
 import { PeerRun, type RunHost } from './peer-run.ts'
 import type { SimulatedPeerParts } from './peer-parts.ts'

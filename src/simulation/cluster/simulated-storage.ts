@@ -10,17 +10,17 @@
  *
  * Operations pending at a crash never complete.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { scanPageRows } from '../../core/limits.ts'
-import type { Prng } from '../../core/prng.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { scanPageRows } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type {
   ScanRange,
   Storage,
   StorageOperation,
   StorageRow,
   StorageStatus
-} from '../../ports/storage.ts'
+} from '../../dynamo/ports/storage.ts'
 import { OrderedRows } from './ordered-rows.ts'
 import type { VirtualTime } from './virtual-time.ts'
 

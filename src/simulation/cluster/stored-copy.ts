@@ -1,7 +1,7 @@
 /** The copy of a key as a simulated disk has it. */
-import type { WholeRecord } from '../../core/versions/record.ts'
-import { valueRowsOf, withStoredValues } from '../../protocol/replica/value-rows.ts'
-import { decodeRow, rowKey, type LocalRow } from '../../protocol/machine/storage-layout.ts'
+import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
+import { valueRowsOf, withStoredValues } from '../../dynamo/protocol/replica/value-rows.ts'
+import { decodeRow, rowKey, type LocalRow } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { SimulatedStorage } from './simulated-storage.ts'
 
 const rows = new WeakMap<Uint8Array, LocalRow>()

@@ -5,7 +5,7 @@
  * Small messages do not wait for large ones: the real network splits large messages and interleaves
  * others.
  */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 
 export interface Uplink {
   /** Bandwidth in each direction; 125 is 1 Mbit/s. */

@@ -5,7 +5,7 @@
  * by its seed alone. An hour of waiting costs nothing. The store uses promises, so all microtasks
  * run between two events.
  */
-import { assert } from '../../core/errors.ts'
+import { assert } from '../../dynamo/core/errors.ts'
 import { promisesSettled } from './promises-settled.ts'
 
 /** Events within one moment; past it the run would never end, and stops with an error instead. */

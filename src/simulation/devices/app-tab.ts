@@ -2,7 +2,7 @@
  * A tab in which the app is shown, one page after the other. Each page opens the tab's screens, and
  * uses its peer through the public calls alone. In a run without `tabs`, a device has only one.
  */
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SimulatedTab } from '../browser/simulated-tab.ts'

@@ -7,15 +7,7 @@
  */
 import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import {
-  counter,
-  flag,
-  map,
-  number,
-  record,
-  set,
-  text
-} from '../../store/collections/data-types/data-types.ts'
+import { counter, flag, map, number, record, set, text } from '../../store/crdt/data-types.ts'
 
 /**
  * Carts are changed by `update`, and have every data type. Notes are also replaced by `put`. Offers

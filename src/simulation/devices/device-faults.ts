@@ -9,7 +9,7 @@ import {
   type FaultAction,
   type FaultScene
 } from '../faults/fault-kinds.ts'
-import { reapedRememberedMs } from '../../core/limits.ts'
+import { reapedRememberedMs } from '../../dynamo/core/limits.ts'
 import type { Device, Outage } from './device.ts'
 import type { Login } from './login.ts'
 import type { Scene } from './scene.ts'

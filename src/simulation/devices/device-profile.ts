@@ -2,8 +2,8 @@
  * What a seed decides about a run with devices before it begins: the servers, the devices, their
  * users, and which faults may happen.
  */
-import { tombstoneGraceMsDefault } from '../../core/limits.ts'
-import type { Prng } from '../../core/prng.ts'
+import { tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { NetworkQuality } from '../cluster/simulated-network.ts'
 import {
   damagingKinds,

@@ -4,9 +4,9 @@
  * did (`edits.ts`). Then the faults stop, and all must come to rest. With `tabs`, each device shows
  * the app in several tabs (`device-tabs.ts`).
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { prng, type Prng } from '../../core/prng.ts'
-import type { BatchOperation } from '../../protocol/machine/effect.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { prng, type Prng } from '../../dynamo/core/prng.ts'
+import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import type { PeerProfile } from '../cluster/peer-parts.ts'
 import { messageFaults } from '../faults/fault-kinds.ts'

@@ -1,8 +1,8 @@
 /**
  * The tabs of a device in a run with `tabs`: how they open, halt and close, and which one leads.
  */
-import { isStoreError } from '../../core/errors.ts'
-import type { Prng } from '../../core/prng.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { SimulatedBrowser } from '../browser/simulated-browser.ts'
 import { SimulatedTab, type Halt } from '../browser/simulated-tab.ts'

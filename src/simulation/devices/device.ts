@@ -3,8 +3,8 @@
  * there is one page, which opens whenever the peer starts, and is gone when the peer stops or
  * crashes.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { AppTab } from './app-tab.ts'

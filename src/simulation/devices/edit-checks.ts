@@ -2,9 +2,9 @@
  * The checks that follow an edit on its way: what it is made to, how soon it is shown and stored,
  * and what its device says about it.
  */
-import type { StoreError } from '../../core/errors.ts'
-import { leaderWaitMs } from '../../store/tabs/open-calls.ts'
-import { tickMs } from '../../store/tabs/route.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import { leaderWaitMs } from '../../store/peer/tabs/open-calls.ts'
+import { tickMs } from '../../store/peer/tabs/route.ts'
 import type { AppTab, Page } from './app-tab.ts'
 import type { Value } from './app.ts'
 import type { Device } from './device.ts'

@@ -2,7 +2,7 @@
  * The reference model of a run with devices: every edit that a user made, what it was made to, and
  * what became of it.
  */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { markOf, type Change, type List } from './app.ts'
 
 /**

@@ -3,10 +3,10 @@
  * screens. Soon every call has ended, every device says "on the server", and every screen is
  * current and shows what the owners have.
  */
-import { isStoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { sortedJson } from '../../store/collections/data-types/dot-store.ts'
+import { sortedJson } from '../../store/crdt/dot-store.ts'
 import { lists, openList, type AppVersion, type Value } from './app.ts'
 import type { Device } from './device.ts'
 import { keyOf, namesOf, type Place } from './edits.ts'

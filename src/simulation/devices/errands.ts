@@ -3,14 +3,14 @@
  * are awaited before it is marked as complete. Each errand has lists of its own, and each of its
  * values is a word that can be found in any row.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import { isStoreError } from '../../core/errors.ts'
-import type { Prng } from '../../core/prng.ts'
-import type { BatchOperation } from '../../protocol/machine/effect.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { counter, text } from '../../store/collections/data-types/data-types.ts'
+import { counter, text } from '../../store/crdt/data-types.ts'
 import type { Page } from './app-tab.ts'
 import type { Device } from './device.ts'
 import type { Scene } from './scene.ts'

@@ -3,7 +3,7 @@
  * time, and runs that do everything seldom have those. So each run has a theme, with the faults
  * that go with it.
  */
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { DeviceFaultKind } from '../faults/fault-kinds.ts'
 import type { Change, List, Value } from './app.ts'
 

@@ -1,6 +1,6 @@
 /** The login route of the simulated app, which gives each peer its ticket. */
-import type { PeerId } from '../../core/identifiers.ts'
-import { issuedTicket } from '../../store/access/issuing.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { issuedTicket } from '../../store/engine/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { PeerClock } from '../cluster/peer-clock.ts'

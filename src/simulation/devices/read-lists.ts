@@ -3,12 +3,12 @@
  * adds one message after the other, under random ids. So a range that is whole as of one moment,
  * and shows message 30, shows every earlier message of that range.
  */
-import { isStoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { DataTypeCollection, Entries, Item } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { text } from '../../store/collections/data-types/data-types.ts'
+import { text } from '../../store/crdt/data-types.ts'
 import type { Author } from './edits.ts'
 import { oneOf } from './habits.ts'
 import type { Scene } from './scene.ts'

@@ -2,11 +2,11 @@
  * Users who read more than their devices can keep: a manual that must be there offline, a chat that
  * a server adds to, and photos that fill the cache. Downloads of the manual are broken on purpose.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
-import { isStoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import type { Entries } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { AppTab, Page } from './app-tab.ts'

@@ -2,7 +2,7 @@
  * What the devices, the faults and the checks of one run share: the cluster, the model, the faults
  * so far, and the problems found.
  */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import { hasDiskFailed, type FiredFault } from '../faults/fault-schedule.ts'

@@ -2,8 +2,8 @@
  * A part of the app's page that shows one entry, a whole list, or the first entries of a list. It
  * remembers what its user has seen in it, also across reloads, and checks that it never goes back.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { writeOf } from '../../core/versions/order.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { writeOf } from '../../dynamo/core/versions/order.ts'
 import type { DataTypeCollection, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import { marksIn, type List, type Value } from './app.ts'
 import {

@@ -2,7 +2,7 @@
  * The corner of the app that says where its writes are, and lists the edits that were refused. Its
  * user retries or discards those.
  */
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
 import type { AppTab, Page } from './app-tab.ts'
 import { marksIn } from './app.ts'

@@ -1,5 +1,5 @@
 /** What happens to one tab of a device, while the others go on. */
-import { tombstoneGraceMsMin } from '../../core/limits.ts'
+import { tombstoneGraceMsMin } from '../../dynamo/core/limits.ts'
 import {
   drawDuration,
   type FaultAction,

@@ -2,9 +2,9 @@
  * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the
  * model as it is made, and as its call ends.
  */
-import { toHex } from '../../core/bytes/bytes.ts'
-import { isStoreError } from '../../core/errors.ts'
-import type { Prng } from '../../core/prng.ts'
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import { sharedId, type AppTab, type Page } from './app-tab.ts'
 import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
 import type { Device } from './device.ts'

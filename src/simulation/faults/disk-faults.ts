@@ -9,7 +9,7 @@ import {
 } from './fault-kinds.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import type { StorageSnapshot } from '../cluster/simulated-storage.ts'
-import { keyText } from '../run/trace.ts'
+import { keyText } from '../cluster/trace.ts'
 
 export const slowDisk: FaultAction = scene =>
   onDisk(scene, ({ storage }) => {

@@ -1,6 +1,6 @@
 /** The kinds of faults by name, and what each needs to happen. */
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 

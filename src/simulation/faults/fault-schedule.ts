@@ -3,7 +3,7 @@
  * from a generator of its own, so leaving one out changes nothing about the others. That is what
  * lets a failing run be reduced to the few faults that it takes (`shrink.ts`).
  */
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { FaultKind } from './fault-kinds.ts'
 
 export interface ScheduledFault {

@@ -2,9 +2,9 @@
  * Injects the faults of a schedule into a cluster, one after the other. Every fault ends by itself,
  * and all of them at {@link Faults.stop}.
  */
-import type { PeerId } from '../../core/identifiers.ts'
-import { isGone } from '../../core/members/member-status.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { isGone } from '../../dynamo/core/members/member-status.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import {
   bitFlip,

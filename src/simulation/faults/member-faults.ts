@@ -1,7 +1,7 @@
 /** Changes of who is in the cluster, at any moment. */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { prefixes } from '../../protocol/machine/storage-layout.ts'
+import { prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
 import {
   drawDuration,
   drawRunning,

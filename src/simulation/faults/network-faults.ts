@@ -2,7 +2,7 @@
  * What goes wrong between peers: partitions of every shape, and links that break, flap or stand
  * still.
  */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import {
   drawDuration,
   drawRunning,

@@ -6,7 +6,7 @@ import {
   type FaultAction,
   type FaultScene
 } from './fault-kinds.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Floods: more hints, siblings and keys than a peer may hold. Honest writes must still find room.
  */
-import { heldSiblingsMax } from '../../core/limits.ts'
+import { heldSiblingsMax } from '../../dynamo/core/limits.ts'
 import { repairMs, smallLimits, type LieScene } from './lie-scene.ts'
 
 export async function hintFlood(scene: LieScene): Promise<void> {

@@ -2,18 +2,18 @@
  * A member that lies: an ordinary peer, under whose name the simulator sends made-up messages and
  * alters real ones.
  */
-import { encodeUtf8, Writer } from '../../core/bytes/codec.ts'
+import { encodeUtf8, Writer } from '../../dynamo/core/bytes/codec.ts'
 import {
   actorOf,
   requestOf,
   type PeerId,
   type ReplicaId,
   type RequestId
-} from '../../core/identifiers.ts'
-import { compareDots, type Dot } from '../../core/versions/dot.ts'
-import type { Sibling, StoredRecord } from '../../core/versions/record.ts'
-import { siblingsAlone } from '../../core/versions/record-values.ts'
-import { writeMessage, type Message } from '../../protocol/wire/messages.ts'
+} from '../../dynamo/core/identifiers.ts'
+import { compareDots, type Dot } from '../../dynamo/core/versions/dot.ts'
+import type { Sibling, StoredRecord } from '../../dynamo/core/versions/record.ts'
+import { siblingsAlone } from '../../dynamo/core/versions/record-values.ts'
+import { writeMessage, type Message } from '../../dynamo/protocol/wire/messages.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 /** The highest id, so that the liar's actors win every tie. */

@@ -2,12 +2,12 @@
  * A cluster with one liar, and the checks of what no lie may do. The liar may supersede data, so
  * the causal history is not checked.
  */
-import { assert } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
-import type { ProtocolEvent } from '../../protocol/machine/effect.ts'
-import type { Misconduct } from '../../protocol/machine/misconduct.ts'
-import type { Message } from '../../protocol/wire/messages.ts'
+import { assert } from '../../dynamo/core/errors.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { Misconduct } from '../../dynamo/protocol/machine/misconduct.ts'
+import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { peerName } from '../cluster/simulated-identity.ts'
 import { shuffled } from '../faults/fault-kinds.ts'

@@ -3,7 +3,7 @@
  * their details. Other faults may happen meanwhile. At the end every key must take a write that
  * replaces all lies, and keys that were not lied about must be intact.
  */
-import { prng } from '../../core/prng.ts'
+import { prng } from '../../dynamo/core/prng.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import { isLie, shuffled, type LieKind } from '../faults/fault-kinds.ts'
 import { FaultSchedule, type FiredFault } from '../faults/fault-schedule.ts'
@@ -15,7 +15,7 @@ import { LieScene, repairMs, smallLimits } from './lie-scene.ts'
 import { forgedMember, forgedTime, replayedGossip } from './member-lies.ts'
 import { equivocation, forgedContext, withheldValue } from './record-lies.ts'
 import { falseSums } from './sum-lies.ts'
-import { siblingsMax } from '../../core/limits.ts'
+import { siblingsMax } from '../../dynamo/core/limits.ts'
 
 const lies: Readonly<Record<LieKind, (scene: LieScene) => Promise<void>>> = {
   'forged-context': forgedContext,

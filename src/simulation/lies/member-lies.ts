@@ -1,7 +1,7 @@
 /** Lies about members and about the cluster's time. */
-import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
-import { gossipPerSecondMax } from '../../core/limits.ts'
-import { encodeMember, evictionOf, signMember } from '../../core/members/member-record.ts'
+import { ceilingAt, forgedMin } from '../../dynamo/core/ceiling.ts'
+import { gossipPerSecondMax } from '../../dynamo/core/limits.ts'
+import { encodeMember, evictionOf, signMember } from '../../dynamo/core/members/member-record.ts'
 import { simulatedSigner } from '../cluster/simulated-identity.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 

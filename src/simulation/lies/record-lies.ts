@@ -2,18 +2,18 @@
  * Lies in records. Each is told bluntly, so that it can be proved, and with care, so that honest
  * peers pass it on.
  */
-import { actorOf, type Actor } from '../../core/identifiers.ts'
-import { contextActorsMax, counterMax, epochLeaseSize } from '../../core/limits.ts'
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
+import { actorOf, type Actor } from '../../dynamo/core/identifiers.ts'
+import { contextActorsMax, counterMax, epochLeaseSize } from '../../dynamo/core/limits.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { ceilingAt, forgedMin } from '../../dynamo/core/ceiling.ts'
 import {
   emptyContext,
   joinContexts,
   type CausalContext
-} from '../../core/versions/causal-context.ts'
-import { siblingsAlone } from '../../core/versions/record-values.ts'
-import { sizesOnly } from '../../core/versions/record-excerpts.ts'
-import { vectorOf } from '../../core/versions/version-vector.ts'
+} from '../../dynamo/core/versions/causal-context.ts'
+import { siblingsAlone } from '../../dynamo/core/versions/record-values.ts'
+import { sizesOnly } from '../../dynamo/core/versions/record-excerpts.ts'
+import { vectorOf } from '../../dynamo/core/versions/version-vector.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 
 export async function forgedContext(scene: LieScene): Promise<void> {

@@ -2,10 +2,10 @@
  * False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a
  * bounded cost.
  */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { comparedPrefixesMax } from '../../core/limits.ts'
-import { partitionOfKey } from '../../protocol/partition/routing.ts'
-import { digestBytes } from '../../protocol/wire/trie-lists.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { comparedPrefixesMax } from '../../dynamo/core/limits.ts'
+import { partitionOfKey } from '../../dynamo/protocol/partition/routing.ts'
+import { digestBytes } from '../../dynamo/protocol/wire/trie-lists.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 
 /** Far more round trips than all comparisons of {@link repairMs} take. */

@@ -5,8 +5,8 @@
  * `reaping` runs all faults are much shorter than that, so no deleted value may reappear. In
  * `outliving` runs peers are away for longer, and return with values that were deleted meanwhile.
  */
-import { tombstoneGraceMsDefault } from '../../core/limits.ts'
-import type { Prng } from '../../core/prng.ts'
+import { tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import { linkFaultKinds, damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import type { WorkloadProfile } from './workload.ts'
 

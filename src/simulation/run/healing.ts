@@ -2,8 +2,8 @@
  * Chooses a run's repair mechanisms. Hinted handoff, read repair and anti-entropy can hide each
  * other's bugs. So some runs drop the messages of some mechanisms, and the rest must suffice.
  */
-import type { Prng } from '../../core/prng.ts'
-import type { Effect } from '../../protocol/machine/effect.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { Effect } from '../../dynamo/protocol/machine/effect.ts'
 import { linkFaultKinds, type FaultKind } from '../faults/fault-kinds.ts'
 
 /** `hints`: hinted handoff only. `reads` adds read repair to it; `exchanges` adds anti-entropy. */

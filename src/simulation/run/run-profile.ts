@@ -2,9 +2,9 @@
  * What a seed decides about a run before it begins: the cluster, its network and disks, the
  * clients, and which faults may happen.
  */
-import { contextActorsMax } from '../../core/limits.ts'
+import { contextActorsMax } from '../../dynamo/core/limits.ts'
 import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
-import type { Prng } from '../../core/prng.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
 import {
   damagingKinds,
   faultKinds,

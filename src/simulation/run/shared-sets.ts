@@ -5,17 +5,17 @@
  * element disappear, unless its own peer has shown it early and then rejected its call. Some
  * elements are also items of a list, which is watched in the same way.
  */
-import { isStoreError, type StoreError } from '../../core/errors.ts'
-import type { PeerId } from '../../core/identifiers.ts'
-import type { Prng } from '../../core/prng.ts'
-import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import { wallTimeMs } from '../../dynamo/core/versions/hybrid-clock.ts'
 import type { Item } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PutResult } from '../../store/api/requests.ts'
-import { json } from '../../store/collections/json-codec.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
 import { agreedRecord } from '../checks/convergence.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { valuesOf } from './client-call.ts'
+import { valuesOf } from '../cluster/client-call.ts'
 
 type Elements = readonly string[]
 type Shown = Pick<Item<Elements>, 'value' | 'from'>

@@ -4,7 +4,7 @@
  * key is written by more peers than its context remembers, also by some that were forgotten
  * meanwhile.
  */
-import type { PeerId } from '../../core/identifiers.ts'
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 /** Polling interval for a visitor's join or departure. */

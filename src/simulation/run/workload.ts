@@ -3,14 +3,14 @@
  * unique values: reads, updates of what was read, chains of writes, blind writes, deletes, and
  * retries with the same request id after an indeterminate outcome.
  */
-import { encodeUtf8 } from '../../core/bytes/codec.ts'
-import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { requestOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
 import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
-import type { Prng } from '../../core/prng.ts'
-import { nothingSeen, type Seen, type StoredRecord } from '../../core/versions/record.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import { nothingSeen, type Seen, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { CausalHistory, TrueWrite } from '../checks/causal-history.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { GetAnswer, ListCall, PutAnswer } from './client-call.ts'
+import type { GetAnswer, ListCall, PutAnswer } from '../cluster/client-call.ts'
 import type { SafetyChecks } from '../checks/safety-checks.ts'
 import { Visitors } from './visitors.ts'
 

@@ -1,5 +1,5 @@
 /** The public types of tickets, grants and revocation. */
-import type { Role } from '../../core/members/ticket.ts'
+import type { Role } from '../../dynamo/core/members/ticket.ts'
 
 /**
  * Fetches a ticket for this peer from your server. `signal` aborts when the peer has stopped

@@ -1,5 +1,5 @@
 /** The types of a continuous backup. */
-import type { ErrorCode } from '../../core/errors.ts'
+import type { ErrorCode } from '../../dynamo/core/errors.ts'
 
 /** How a server's continuous backup is doing. */
 export interface BackupStatus {

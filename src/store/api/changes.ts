@@ -1,5 +1,5 @@
 /** Following the changes of a list, from a cursor that survives restarts. */
-import type { StoreError } from '../../core/errors.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {

@@ -1,9 +1,9 @@
 /** Collections: typed entries that merge their siblings. */
 import type { ClearCollectionOptions, ClearResult } from './clearing.ts'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { StoreError } from '../../core/errors.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { DataType } from './data-types.ts'
-import type { Live } from '../../support/live.ts'
+import type { Live } from '../support/live.ts'
 import type { ChangesOptions, CollectionChanges } from './changes.ts'
 import type { Context, ContextInput } from './keys.ts'
 import type {

@@ -1,7 +1,7 @@
 /** The events of a peer. */
-import type { ErrorCode, WriteOutcome } from '../../core/errors.ts'
-import type { ConnectionInfo } from '../../ports/network.ts'
-import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
+import type { ErrorCode, WriteOutcome } from '../../dynamo/core/errors.ts'
+import type { ConnectionInfo } from '../../dynamo/ports/network.ts'
+import type { MoveProgress } from '../../dynamo/protocol/machine/move-progress.ts'
 import type { BackupProgress } from './device.ts'
 import type { MemberInfo } from './members.ts'
 import type { MisconductReport, RingInfo, JoinRefusal } from './status.ts'

@@ -1,7 +1,7 @@
 /** Which rendered rows a live value takes, and what it shows of them before it has read anything. */
-import { fromMapKey, toMapKey } from '../../core/bytes/bytes.ts'
-import { StoreError } from '../../core/errors.ts'
-import { partBytes } from '../../support/key-input.ts'
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { partBytes } from '../support/key-input.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from './collections.ts'
 import type { KeyPart } from './keys.ts'
 import type { Rendered, RenderedRows } from './rendered.ts'

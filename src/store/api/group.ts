@@ -1,5 +1,5 @@
 /** What a page tells its user where no server keeps the data. */
-import type { Live } from '../../support/live.ts'
+import type { Live } from '../support/live.ts'
 
 export interface GroupState {
   /** False in the first moment, before the peer has told its state. */

@@ -1,6 +1,6 @@
 /** The public types for members and membership changes. */
-import type { RingChange } from '../../core/ring/change-plan.ts'
-import type { ConnectionInfo } from '../../ports/network.ts'
+import type { RingChange } from '../../dynamo/core/ring/change-plan.ts'
+import type { ConnectionInfo } from '../../dynamo/ports/network.ts'
 
 export type MemberStatus = 'joining' | 'up' | 'leaving' | 'left' | 'evicted'
 

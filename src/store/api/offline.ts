@@ -1,6 +1,6 @@
 /** The lists that must be on a device when it goes offline. */
-import type { StoreError } from '../../core/errors.ts'
-import type { Live } from '../../support/live.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Live } from '../support/live.ts'
 import type { KeyPart } from './keys.ts'
 
 /** A collection, one of its groups, or the name of a list. */

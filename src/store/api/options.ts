@@ -1,7 +1,7 @@
 /** The options that a peer is started with. */
-import type { Logger } from '../../ports/logger.ts'
-import type { IceServer } from '../../ports/network.ts'
-import type { Storage } from '../../ports/storage.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
+import type { IceServer } from '../../dynamo/ports/network.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
 import type { TicketSource } from './access.ts'
 
 /** Options of {@link createPeer}. */

@@ -2,8 +2,8 @@
  * The parts of a device: bindings that take a user's work and keep it outside the outbox, such as
  * files. A sign-out asks them all, and a session shows them all.
  */
-import type { StoreError } from '../../core/errors.ts'
-import type { Live } from '../../support/live.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Live } from '../support/live.ts'
 import type { KeyInput } from './keys.ts'
 import type { SyncState } from './sync.ts'
 

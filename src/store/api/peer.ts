@@ -3,7 +3,7 @@
  * results.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { StoreError } from '../../core/errors.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Batch, BatchOptions, BatchResult } from './batch.ts'
 import type { ClearOptions, ClearResult } from './clearing.ts'
 import type {
@@ -13,7 +13,7 @@ import type {
   RevokeResult
 } from './access.ts'
 import type { DeviceCalls } from './device.ts'
-import type { Live } from '../../support/live.ts'
+import type { Live } from '../support/live.ts'
 import type {
   ChangePlan,
   EvictOptions,

@@ -1,6 +1,6 @@
 /** Who is in a room. */
-import type { StoreError } from '../../core/errors.ts'
-import type { Live } from '../../support/live.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Live } from '../support/live.ts'
 
 /** Somebody in a room. Name and state are what the visitor says; nobody checks them. */
 export interface Visitor<State> {

@@ -1,10 +1,10 @@
 /** What a peer tells about itself, its storage and its connections. */
-import type { ErrorCode } from '../../core/errors.ts'
-import type { ConnectionInfo, Obstacle, RelayStatus } from '../../ports/network.ts'
-import type { StorageStatus } from '../../ports/storage.ts'
-import type { MoveProgress } from '../../protocol/machine/move-progress.ts'
+import type { ErrorCode } from '../../dynamo/core/errors.ts'
+import type { ConnectionInfo, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
+import type { StorageStatus } from '../../dynamo/ports/storage.ts'
+import type { MoveProgress } from '../../dynamo/protocol/machine/move-progress.ts'
 import type { TicketInfo } from './access.ts'
-import type { Misconduct } from '../../protocol/machine/misconduct.ts'
+import type { Misconduct } from '../../dynamo/protocol/machine/misconduct.ts'
 
 export interface RingInfo {
   /** 64-bit digest of the ring, 16 hexadecimal digits: equal on peers with the same view. */

@@ -2,8 +2,8 @@
  * Whether a device's writes have reached a server, and what becomes of those that the owners
  * refuse.
  */
-import type { StoreError } from '../../core/errors.ts'
-import type { Live } from '../../support/live.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Live } from '../support/live.ts'
 import type { KeyPart, KeyInput } from './keys.ts'
 
 /**

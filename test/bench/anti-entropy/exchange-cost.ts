@@ -2,11 +2,11 @@
  * The encoded messages that two replicas exchange until each knows which of its copies are missing
  * or different at the other.
  */
-import { Writer } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
-import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
-import { readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
+import { Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MerkleTrie } from '../../../src/dynamo/core/merkle/merkle-trie.ts'
+import type { MemberPeer } from '../../../src/dynamo/protocol/roles/member-peer.ts'
+import { readMessage, writeMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { compare, peerOf } from '../../setup/peer-of.ts'
 import { partitions } from './sample.ts'
 

@@ -1,10 +1,10 @@
 /** The time that the Merkle trie adds to a put, and its memory use. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
-import { KeyIndex } from '../../../src/protocol/partition/key-index.ts'
-import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
+import { md5, sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
+import { KeyIndex } from '../../../src/dynamo/protocol/partition/key-index.ts'
+import type { LocalRow } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
 setFlagsFromString('--expose-gc')

@@ -1,10 +1,10 @@
 /** Keys, records and rows to measure with, and the processor's clock. */
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
-import { emptyRecord, type StoredRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
-import type { LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { actorOf, type ReplicaId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { emptyRecord, type StoredRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
+import type { LocalRow } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 
 export const partitions = 1024
 

@@ -3,11 +3,11 @@
  * a third differ in version. They are built once per size; the differences are applied and then
  * undone.
  */
-import { concatBytes } from '../../../src/core/bytes/bytes.ts'
-import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
-import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { recordHashBytes } from '../../../src/core/versions/record-hash.ts'
+import { concatBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { md5, sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { MerkleTrie } from '../../../src/dynamo/core/merkle/merkle-trie.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { recordHashBytes } from '../../../src/dynamo/core/versions/record-hash.ts'
 import type { Items } from './range-based.ts'
 import { keyOf, partitions, recordOf } from './sample.ts'
 

@@ -1,7 +1,7 @@
 /** Tabs of the starter, without their pages. Five share a team, and watch the lists that it draws. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { forEach } from '../../../src/bindings/teams/memberships.ts'
-import { userListOf } from '../../../src/bindings/teams/stored.ts'
+import { forEach } from '../../../src/app/members/memberships.ts'
+import { userListOf } from '../../../src/app/members/stored.ts'
 import { text } from '../../../src/entry/nodejs.ts'
 import { teamSize } from '../busy/users.ts'
 import { openDevice } from './device.ts'

@@ -4,11 +4,11 @@
  * the edge peers, is the same.
  */
 import { nodejsPlatform, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
-import { readMessage } from '../../../src/protocol/wire/messages.ts'
+import { readMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { sharedWork } from '../../../src/simulation/cluster/shared-work.ts'
-import { PublicPeer } from '../../../src/store/peer.ts'
-import type { PeerPlatform } from '../../../src/store/service/member-code.ts'
-import { startPeer } from '../../../src/store/service/start.ts'
+import { PublicPeer } from '../../../src/store/peer/peer.ts'
+import type { PeerPlatform } from '../../../src/store/peer/service/member-code.ts'
+import { startPeer } from '../../../src/store/peer/service/start.ts'
 
 const plain = nodejsPlatform()
 const verdicts = new Map<string, boolean>()

@@ -4,7 +4,7 @@
  * table. To reach it, peers would have to remember that table and agree on every change. It is a
  * lower bound for a function of the members alone, not a target.
  */
-import type { RingMember } from '../../../src/core/ring/ring.ts'
+import type { RingMember } from '../../../src/dynamo/core/ring/ring.ts'
 import { dueOf, ownersAmong, zonesOf, type Owners } from '../../setup/claim-problems.ts'
 import { Flow } from './flow.ts'
 

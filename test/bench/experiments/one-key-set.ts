@@ -7,11 +7,11 @@
  * siblings decides what survives: their union loses nothing, whatever R, W and the network;
  * last-write-wins loses what was written at the same time, even without any fault and with quorums.
  */
-import { formatDot } from '../../../src/core/versions/dot.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { maximalSiblings, type WholeRecord } from '../../../src/core/versions/record.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { maximalSiblings, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { lastWritten } from '../../../src/support/last-write-wins.ts'
+import { lastWritten } from '../../../src/store/support/last-write-wins.ts'
 import { asPercent, printTable } from '../../setup/table.ts'
 import { elementsOf, setText, textsOf, unionOf, type Elements } from './text-set.ts'
 import { inTurn } from '../../setup/in-turn.ts'

@@ -9,7 +9,7 @@
  * cannot tell "not added yet" from "removed there", so an item removed on one side of a partition
  * is back when the sides meet. The experiment counts how often that happens.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { agreedRecord, divergences } from '../../../src/simulation/checks/convergence.ts'
 import { asPercent, printTable } from '../../setup/table.ts'

@@ -7,8 +7,8 @@
  * lacks the other client's write, keeps all it has, and every write adds a sibling. Dots name each
  * write, so only the client's own previous value is superseded.
  */
-import { nothingSeen, type Seen } from '../../../src/core/versions/record.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { nothingSeen, type Seen } from '../../../src/dynamo/core/versions/record.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ServerVectorRecord, type ServerVector } from './server-version-vector.ts'
 import { printTable } from '../../setup/table.ts'

@@ -2,8 +2,8 @@
  * A set of words as a value of the store: sorted, joined by commas. What the experiments'
  * applications keep, and merge by union.
  */
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { maximalSiblings, type WholeRecord } from '../../../src/core/versions/record.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { maximalSiblings, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
 
 export type Elements = ReadonlySet<string>
 

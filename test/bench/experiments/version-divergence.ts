@@ -11,7 +11,7 @@
  * causes are shown separately, each with the same human load. The percentages apply only to the
  * model. They show which cause gives two versions more often, and which gives more than two.
  */
-import { nothingSeen } from '../../../src/core/versions/record.ts'
+import { nothingSeen } from '../../../src/dynamo/core/versions/record.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { printTable } from '../../setup/table.ts'
 import { setText, unionOf } from './text-set.ts'

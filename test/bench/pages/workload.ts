@@ -1,5 +1,5 @@
 /** The list that every contender holds. An item has about 200 bytes as JSON, and packs badly. */
-import { prng } from '../../../src/core/prng.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 
 export interface Item {
   readonly title: string

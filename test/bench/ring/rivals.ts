@@ -2,7 +2,7 @@
  * Other ways to give partitions their owners, each in its plainest form, as baselines for ours.
  * Members are equal here; owners are indices into the given list of peer names.
  */
-import { prng } from '../../../src/core/prng.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 
 /** Owners of each partition, as indices of peers. */
 export type Owners = readonly (readonly number[])[]

@@ -1,7 +1,7 @@
 /** The client process of the request benchmark. */
 import { connect } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { quietHandlers } from '../../setup/network-peers.ts'
 import {
   MessagePipe,

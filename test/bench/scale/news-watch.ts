@@ -1,6 +1,6 @@
 /** Measures how long a membership update takes to reach all running peers. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
 
 interface News {
   readonly record: MemberRecord

@@ -6,15 +6,15 @@
  * the cluster rests, then it churns. It holds no data: what is measured is membership, not
  * transfers.
  */
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   encodeMember,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import { prng, type Prng } from '../../../src/core/prng.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
-import { memberKey } from '../../../src/protocol/machine/storage-layout.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
+import { memberKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { NewsWatch } from './news-watch.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'

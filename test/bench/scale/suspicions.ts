@@ -5,8 +5,8 @@
  * It counts overdue replies, each of which would be a suspicion without a second check, and the
  * suspicions that remain after a ping.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 
 export interface SuspicionOptions {

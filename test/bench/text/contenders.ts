@@ -7,7 +7,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import * as ownYjs from 'yjs'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { logOf } from '../../../src/core/document-log.ts'
+import { logOf } from '../../../src/dynamo/core/document-log.ts'
 import {
   authorityOf,
   createKey,

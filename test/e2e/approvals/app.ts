@@ -1,7 +1,7 @@
 /** A React page that approves one expense by an action. */
 import { createElement } from 'react'
 import { createRoot } from 'react-dom/client'
-import { useActions, useEntry, useSyncState } from '../../../src/bindings/react/live-hooks.ts'
+import { useActions, useEntry, useSyncState } from '../../../src/integrations/react/live-hooks.ts'
 import { actionsOf } from '../../../src/entry/actions.ts'
 import { createPeer, text, type PeerOptions } from '../../../src/entry/browser-split.ts'
 

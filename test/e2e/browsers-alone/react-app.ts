@@ -1,7 +1,7 @@
 /** A React app on the invite in its address, with a counter, presence and shared text. */
 import { createElement, useEffect, useState, type ReactElement } from 'react'
 import { createRoot } from 'react-dom/client'
-import { useDoc } from '../../../src/bindings/yjs/use-doc.ts'
+import { useDoc } from '../../../src/integrations/yjs/use-doc.ts'
 import { counter, readInvite } from '../../../src/entry/browser-split.ts'
 import { useEntries, useGroup, usePeer, usePresence } from '../../../src/entry/react.ts'
 

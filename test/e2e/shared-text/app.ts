@@ -4,7 +4,7 @@ import { createElement, useEffect, useRef, useState } from 'react'
 import { createRoot } from 'react-dom/client'
 import { yCollab } from 'y-codemirror.next'
 import { createPeer, type PeerOptions } from '../../../src/entry/browser-split.ts'
-import { useDoc } from '../../../src/bindings/yjs/use-doc.ts'
+import { useDoc } from '../../../src/integrations/yjs/use-doc.ts'
 
 const query = new URLSearchParams(location.search)
 const peer = await createPeer(JSON.parse(query.get('options') ?? '') as PeerOptions)

@@ -4,8 +4,8 @@
  * key, because that would trigger read repair.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { partitionOf, position } from '../../../src/core/ring/position.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { partitionOf, position } from '../../../src/dynamo/core/ring/position.ts'
 import type { PeerStatus, RingInfo } from '../../../src/entry/nodejs.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { TestPeer, StoredKeys } from '../../setup/test-peer.ts'

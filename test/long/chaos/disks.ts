@@ -2,13 +2,17 @@
  * Reads the records on the disks of stopped peers, and checks that replicas are equal byte for
  * byte.
  */
-import { equalBytes, toHex } from '../../../src/core/bytes/bytes.ts'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { mergeRecords, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { toldWhole } from '../../../src/core/versions/record-values.ts'
-import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
+import { equalBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { mergeRecords, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { toldWhole } from '../../../src/dynamo/core/versions/record-values.ts'
+import { encodeRecord } from '../../../src/dynamo/core/versions/record-writing.ts'
 import type { RingInfo } from '../../../src/entry/nodejs.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { TestPeer } from '../../setup/test-peer.ts'
 import { ownersOf } from './convergence.ts'
 

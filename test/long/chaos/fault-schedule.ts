@@ -1,5 +1,5 @@
 /** The time, kind and duration of each fault, drawn from a seed. Each kind occurs at least once. */
-import type { Prng } from '../../../src/core/prng.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import { faultKinds, type FaultKind } from './faults.ts'
 
 export interface PlannedFault {

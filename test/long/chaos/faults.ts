@@ -2,7 +2,7 @@
  * The kinds of fault that a run injects. Each one describes what it did to which peer, and returns
  * a function that undoes it.
  */
-import type { Prng } from '../../../src/core/prng.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { Party } from './loopback-proxy.ts'
 import type { PeerProcess } from '../../setup/peer-process.ts'

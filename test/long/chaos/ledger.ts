@@ -8,15 +8,15 @@
  * its effect: nothing that it had seen may be there at the end.
  */
 import { randomBytes } from 'node:crypto'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { formatDot } from '../../../src/core/versions/dot.ts'
-import { requestOf, type Actor, type RequestId } from '../../../src/core/identifiers.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
+import { requestOf, type Actor, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   nothingSuperseded,
   type Sibling,
   type WholeRecord
-} from '../../../src/core/versions/record.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
 import { CausalHistory, type TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import { SafetyChecks } from '../../../src/simulation/checks/safety-checks.ts'
 import type { SiblingInfo } from '../../../src/entry/nodejs.ts'

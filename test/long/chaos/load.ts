@@ -4,10 +4,10 @@
  * request id after an indeterminate outcome. No value is written twice.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isStoreError } from '../../../src/core/errors.ts'
-import type { RequestId } from '../../../src/core/identifiers.ts'
-import type { Prng } from '../../../src/core/prng.ts'
-import { retryIdOf } from '../../../src/core/request-names.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
+import { retryIdOf } from '../../../src/dynamo/core/request-names.ts'
 import type { TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import type { TestPeer } from '../../setup/test-peer.ts'
 import type { Ledger } from './ledger.ts'

@@ -7,8 +7,8 @@
  * The same seed gives the same run up to the fault, so a name identifies a point:
  * `hints stored and delivered/1/ben/17/crash-torn`.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { BatchOperation } from '../../../src/protocol/machine/effect.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { BatchOperation } from '../../../src/dynamo/protocol/machine/effect.ts'
 import type { AskedOperation } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { Script } from './script.ts'
 import { workloads, type Workload, type WorkloadName } from './workloads.ts'

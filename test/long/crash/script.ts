@@ -5,14 +5,14 @@
  * The client's results are recorded in the true history, and all events go through the safety
  * checks.
  */
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { requestOf, type PeerId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   emptyRecord,
   nothingSeen,
   type Seen,
   type WholeRecord
-} from '../../../src/core/versions/record.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
 import { CausalHistory } from '../../../src/simulation/checks/causal-history.ts'
 import {
   Cluster,

@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { tombstoneGraceMsMin } from '../../../src/core/limits.ts'
+import { tombstoneGraceMsMin } from '../../../src/dynamo/core/limits.ts'
 import {
   createPeer,
   text,

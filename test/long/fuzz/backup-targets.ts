@@ -1,7 +1,7 @@
 /** The decoder of backups: whole files, and blocks under a correct checksum. */
-import { sha256 } from '../../../src/core/bytes/hash.ts'
-import { BackupWriter } from '../../../src/store/device/backup-format.ts'
-import { readBackup } from '../../../src/store/device/backup-reader.ts'
+import { sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { BackupWriter } from '../../../src/store/sync/device/backup-format.ts'
+import { readBackup } from '../../../src/store/sync/device/backup-reader.ts'
 import { written, type Target } from './fuzz.ts'
 import { key, records } from './samples.ts'
 

@@ -17,25 +17,28 @@ import { unpack, type Packed } from '../../../src/adapters/indexeddb/packed-rows
 import { pack } from '../../../src/adapters/indexeddb/row-packing.ts'
 import * as checksummed from '../../../src/adapters/rows/row-checksum.ts'
 import { encodeRow as withChecksum } from '../../../src/adapters/rows/row-writing.ts'
-import type { ReplicaId } from '../../../src/core/identifiers.ts'
+import type { ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   decodeNumber,
   decodeRow,
   encodeNumber
-} from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
-import { hintKey, parseHintKey } from '../../../src/protocol/handoff/hint-keys.ts'
-import { noteRow } from '../../../src/protocol/membership/contact-note.ts'
-import { leftRow } from '../../../src/protocol/membership/minting-id.ts'
-import { graveTimesRow } from '../../../src/protocol/replica/grave-keys.ts'
-import { encodeSum, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
-import { parseTombstoneKey, tombstoneKey } from '../../../src/protocol/replica/tombstone-index.ts'
-import { rowCodec } from '../../../src/protocol/wire/fields.ts'
-import { parts } from '../../../src/protocol/wire/messages.ts'
-import { ownOf } from '../../../src/store/service/said.ts'
-import { decodeKept } from '../../../src/store/local/kept-rows.ts'
-import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
-import { parseDescription } from '../../../src/store/disk/storage-state.ts'
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
+import { hintKey, parseHintKey } from '../../../src/dynamo/protocol/handoff/hint-keys.ts'
+import { noteRow } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { leftRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
+import { graveTimesRow } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
+import { encodeSum, sumOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import {
+  parseTombstoneKey,
+  tombstoneKey
+} from '../../../src/dynamo/protocol/replica/tombstone-index.ts'
+import { rowCodec } from '../../../src/dynamo/protocol/wire/fields.ts'
+import { parts } from '../../../src/dynamo/protocol/wire/messages.ts'
+import { ownOf } from '../../../src/store/peer/service/said.ts'
+import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
+import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { parseDescription } from '../../../src/store/engine/disk/storage-state.ts'
 import type { Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'
 

@@ -3,10 +3,10 @@
  * bounded time and memory.
  */
 import { getHeapStatistics } from 'node:v8'
-import { equalBytes } from '../../../src/core/bytes/bytes.ts'
-import { Writer } from '../../../src/core/bytes/codec.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { mutate } from './mutate.ts'
 
 type Read = Uint8Array | undefined

@@ -2,8 +2,8 @@
  * Makes mutants of valid inputs: by changing bytes, and by changing fields of protobuf messages so
  * that all lengths stay right.
  */
-import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
-import type { Prng } from '../../../src/core/prng.ts'
+import { Reader, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 
 /** Large enough to show a cost that grows with the square of the size. */
 const pumpedBytes = 256 * 1024

@@ -2,10 +2,10 @@
  * Running peers of a simulated cluster. They get mutants of their own messages and rows, and none
  * of these may reach an assertion: a peer that stops because of what it was sent is a failure.
  */
-import { isBrokenInvariant } from '../../../src/core/errors.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { isReply, readMessage, type Message } from '../../../src/protocol/wire/messages.ts'
+import { isBrokenInvariant } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { isReply, readMessage, type Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, ben, cyd } from '../../setup/cast.ts'
 import { bytesOf, messagesByType } from '../../setup/message-arbitraries.ts'

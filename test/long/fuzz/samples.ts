@@ -1,11 +1,11 @@
 /** Valid values that several formats contain. */
 import fc from 'fast-check'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { issueTicket } from '../../../src/core/members/ticket.ts'
-import { toldWhole } from '../../../src/core/versions/record-values.ts'
-import type { WholeRecord } from '../../../src/core/versions/record.ts'
-import type { MemberSigner } from '../../../src/core/members/member-record.ts'
-import type { Random } from '../../../src/ports/random.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { issueTicket } from '../../../src/dynamo/core/members/ticket.ts'
+import { toldWhole } from '../../../src/dynamo/core/versions/record-values.ts'
+import type { WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import type { MemberSigner } from '../../../src/dynamo/core/members/member-record.ts'
+import type { Random } from '../../../src/dynamo/ports/random.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 

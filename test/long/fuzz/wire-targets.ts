@@ -11,21 +11,21 @@ import {
   writeHello,
   writeRefusal
 } from '../../../src/adapters/libp2p/sessions/hello.ts'
-import { addressesIn, ownPeerList } from '../../../src/adapters/libp2p/dialling/peer-list.ts'
+import { addressesIn, ownPeerList } from '../../../src/adapters/libp2p/peer-list.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { decodeUtf8, encodeUtf8, Reader } from '../../../src/core/bytes/codec.ts'
-import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
-import { checkTicket, issueTicket, readTicket } from '../../../src/core/members/ticket.ts'
-import { unpackItems } from '../../../src/protocol/feed/page-items.ts'
-import { noItems, packItems } from '../../../src/protocol/feed/page-packer.ts'
-import { encodeHello, helloCodec } from '../../../src/protocol/membership/hello.ts'
-import { readMessage, type Message } from '../../../src/protocol/wire/messages.ts'
+import { decodeUtf8, encodeUtf8, Reader } from '../../../src/dynamo/core/bytes/codec.ts'
+import { decodeMember, encodeMember } from '../../../src/dynamo/core/members/member-record.ts'
+import { checkTicket, issueTicket, readTicket } from '../../../src/dynamo/core/members/ticket.ts'
+import { unpackItems } from '../../../src/dynamo/protocol/feed/page-items.ts'
+import { noItems, packItems } from '../../../src/dynamo/protocol/feed/page-packer.ts'
+import { encodeHello, helloCodec } from '../../../src/dynamo/protocol/membership/hello.ts'
+import { readMessage, type Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { helloSeal } from '../../../src/store/engine/hello-seal.ts'
+import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
 import { bytesOf, messagesByType } from '../../setup/message-arbitraries.ts'
 import { written, type Target } from './fuzz.ts'
 import { clientTicket, fixedRandom, key, replicaTicket, signer, some } from './samples.ts'
-import { peerListBytesMax } from '../../../src/core/limits.ts'
+import { peerListBytesMax } from '../../../src/dynamo/core/limits.ts'
 
 const members = some(messagesByType['view-records']).flatMap(({ records }) => records)
 const identity = ed25519Identity(fixedRandom.bytes(32))

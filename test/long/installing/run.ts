@@ -26,7 +26,7 @@ import {
   optionalMemberParts,
   requiredMemberParts
 } from '../../../src/adapters/libp2p/patches/member-parts.ts'
-import { webSocketBytesMax } from '../../../src/core/limits.ts'
+import { webSocketBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'

@@ -9,7 +9,7 @@ import assert from 'node:assert/strict'
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createPeer } from '../../../src/entry/nodejs.ts'
-import { protocolVersions } from '../../../src/protocol/wire/versions.ts'
+import { protocolVersions } from '../../../src/dynamo/protocol/wire/versions.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { poll, samplesOf, scrape } from '../../setup/scrape.ts'
 import { eventsOf, RollingCluster } from './rolling-cluster.ts'
@@ -27,7 +27,7 @@ function release(min: number, since: number): string {
     cpSync(join(projectFolder, part), join(copy, part), { recursive: true })
   symlinkSync(join(projectFolder, 'node_modules'), join(copy, 'node_modules'), 'junction')
   const patch = (file: string, find: RegExp, replace: string): void => {
-    const path = join(copy, 'src', 'protocol', file)
+    const path = join(copy, 'src', 'dynamo', 'protocol', file)
     assert.match(readFileSync(path, 'utf8'), find, `the patch of ${file} no longer fits`)
     writeFileSync(path, readFileSync(path, 'utf8').replace(find, replace))
   }

@@ -10,7 +10,7 @@ import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.
 import type { Circuit } from '../../../src/adapters/libp2p/rendezvous/circuit.ts'
 import { Credentials } from '../../../src/adapters/libp2p/rendezvous/credentials.ts'
 import { RelaySocket } from '../../../src/adapters/libp2p/rendezvous/relay-socket.ts'
-import type { Identity } from '../../../src/ports/identity.ts'
+import type { Identity } from '../../../src/dynamo/ports/identity.ts'
 import { testClock, testRandom } from '../../setup/network-peers.ts'
 import { poll, samplesOf } from '../../setup/scrape.ts'
 

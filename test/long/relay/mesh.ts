@@ -1,11 +1,11 @@
 /** A class behind one NAT: whole peers with the connection limits of a browser, and without WebRTC. */
 import assert from 'node:assert/strict'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
-import { connectionsMaxBrowser, neighboursMaxBrowser } from '../../../src/core/limits.ts'
+import { connectionsMaxBrowser, neighboursMaxBrowser } from '../../../src/dynamo/core/limits.ts'
 import { createSecret, type Peer } from '../../../src/entry/nodejs.ts'
 import { platformWith } from '../../../src/platforms/nodejs/platform-parts.ts'
-import { PublicPeer } from '../../../src/store/peer.ts'
-import { startPeer } from '../../../src/store/service/start.ts'
+import { PublicPeer } from '../../../src/store/peer/peer.ts'
+import { startPeer } from '../../../src/store/peer/service/start.ts'
 import { poll } from '../../setup/scrape.ts'
 
 export async function mesh(url: string): Promise<void> {

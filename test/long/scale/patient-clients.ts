@@ -4,7 +4,7 @@
  * times out. Each client's last acknowledged number must be stored at the end.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { PeerProcess } from '../../setup/peer-process.ts'
 
 export interface ClientSettings {

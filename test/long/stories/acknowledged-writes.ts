@@ -3,15 +3,15 @@
  * a read must show. It knows no rings, clocks or copies: a write is there until somebody who had
  * seen it wrote the key again.
  */
-import type { PeerId, RequestId } from '../../../src/core/identifiers.ts'
-import { seenWritesMax } from '../../../src/core/limits.ts'
-import type { StoredRecord } from '../../../src/core/versions/record.ts'
+import type { PeerId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { seenWritesMax } from '../../../src/dynamo/core/limits.ts'
+import type { StoredRecord } from '../../../src/dynamo/core/versions/record.ts'
 import {
   CausalHistory,
   type TrueWrite,
   type WriteState
 } from '../../../src/simulation/checks/causal-history.ts'
-import type { GetAnswer, PutAnswer } from '../../../src/simulation/run/client-call.ts'
+import type { GetAnswer, PutAnswer } from '../../../src/simulation/cluster/client-call.ts'
 
 export class AcknowledgedWrites {
   readonly problems: string[] = []

@@ -2,10 +2,10 @@
  * Callers who read and write a few keys through any peer that runs, sometimes many times a second,
  * sometimes not for a minute.
  */
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
-import type { Prng } from '../../../src/core/prng.ts'
-import { nothingSeen, type Seen } from '../../../src/core/versions/record.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { requestOf, type PeerId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
+import { nothingSeen, type Seen } from '../../../src/dynamo/core/versions/record.ts'
 import type { TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { AcknowledgedWrites } from './acknowledged-writes.ts'

@@ -1,6 +1,6 @@
 /** What can happen to the peers of a story: the parts that its steps are made of. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { Prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { startAgain } from '../../../src/simulation/faults/fault-kinds.ts'
 import type { AcknowledgedWrites } from './acknowledged-writes.ts'

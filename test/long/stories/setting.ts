@@ -1,6 +1,6 @@
 /** The cluster of a story, drawn from its seed. */
-import { tombstoneGraceMsDefault } from '../../../src/core/limits.ts'
-import type { Prng } from '../../../src/core/prng.ts'
+import { tombstoneGraceMsDefault } from '../../../src/dynamo/core/limits.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
 

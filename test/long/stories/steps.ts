@@ -2,7 +2,7 @@
  * The steps of a story. Each overlaps a fault with another event, then waits, often too briefly for
  * the cluster to recover before the next step.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Callers } from './callers.ts'
 import type { Scene } from './scene.ts'
 

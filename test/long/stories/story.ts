@@ -4,8 +4,8 @@
  * more kinds of faults and checks more, but nearly all of its faults are short. Here peers are away
  * for longer than the tombstone grace period, several at a time, while the ring changes.
  */
-import { reapedRememberedMs } from '../../../src/core/limits.ts'
-import { prng, type Prng } from '../../../src/core/prng.ts'
+import { reapedRememberedMs } from '../../../src/dynamo/core/limits.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { listProblems } from '../../../src/simulation/checks/list-checks.ts'
 import { simulateCluster, type Cluster } from '../../../src/simulation/cluster/cluster.ts'

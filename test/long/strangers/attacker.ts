@@ -3,7 +3,7 @@
  */
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { prng } from '../../../src/core/prng.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { helloAttacks } from './hellos.ts'
 import { socketAttacks } from './sockets.ts'
 import { connectFrom } from './sources.ts'

@@ -3,15 +3,19 @@
  * peers that know another secret.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FrameKind, laneProtocols } from '../../../src/adapters/libp2p/sessions/frame.ts'
+import { FrameKind, laneProtocols } from '../../../src/adapters/libp2p/frame.ts'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
-import { encodeUtf8, Reader } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { readMember, type MemberRecord } from '../../../src/core/members/member-record.ts'
-import { issueTicket, memberTerms, type TicketTerms } from '../../../src/core/members/ticket.ts'
+import { encodeUtf8, Reader } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { readMember, type MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import {
+  issueTicket,
+  memberTerms,
+  type TicketTerms
+} from '../../../src/dynamo/core/members/ticket.ts'
 import { createPeer, createSecret } from '../../../src/entry/nodejs.ts'
-import { encodeHello } from '../../../src/protocol/membership/hello.ts'
-import { helloSeal } from '../../../src/store/engine/hello-seal.ts'
+import { encodeHello } from '../../../src/dynamo/protocol/membership/hello.ts'
+import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
 import { frame, helloFrame, recordOf } from '../../setup/rude-guest.ts'
 import { ended, intrude, isOpen, push, type Intruder } from './stranger.ts'
 import { pick, randomBytes, strangerMark, type World } from './world.ts'

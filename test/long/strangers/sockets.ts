@@ -1,7 +1,7 @@
 /** Attacks below libp2p: sockets that say nothing, too little, too slowly, or nonsense. */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { pick, randomBytes, strangerMark, type World } from './world.ts'
 
 const connectMs = 5000

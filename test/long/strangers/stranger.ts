@@ -11,7 +11,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
-import type { Identity } from '../../../src/ports/identity.ts'
+import type { Identity } from '../../../src/dynamo/ports/identity.ts'
 import { pick, randomBytes, type Target, type World } from './world.ts'
 
 const dialMs = 15_000

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { gossipTopic } from '../../../src/adapters/libp2p/gossip.ts'
-import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
+import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
 import { ended, intrude, push, type Intruder } from './stranger.ts'
 import { pick, randomBytes, strangerMark, type World } from './world.ts'
 

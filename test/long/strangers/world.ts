@@ -1,5 +1,5 @@
 /** What the strangers know, and what they note. */
-import type { Prng } from '../../../src/core/prng.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
 
 /** A peer of the cluster under attack. */
 export interface Target {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { Tables } from '../../../src/bindings/accounts/tables.ts'
+import { Tables } from '../../../src/integrations/better-auth/tables.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { realSurroundings } from '../../../src/support/surroundings.ts'
+import { realSurroundings } from '../../../src/store/support/surroundings.ts'
 import { startPeer } from '../../setup/peers.ts'
 
 test("a crashed server's last write brings no ended login back, and is then deleted", async () => {

@@ -1,7 +1,7 @@
 /** Only an app that uses the adapter needs a certain version of Better Auth. */
 import { betterAuth } from 'better-auth'
 import { expect, test } from 'vitest'
-import { mustBeSupported, runningVersion } from '../../../src/bindings/accounts/version.ts'
+import { mustBeSupported, runningVersion } from '../../../src/integrations/better-auth/version.ts'
 import { quickOptions } from '../../setup/accounts.ts'
 import { readText } from '../../setup/project.ts'
 

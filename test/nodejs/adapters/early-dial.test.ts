@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { EarlyDial } from '../../../src/adapters/libp2p/dialling/early-dial.ts'
+import { EarlyDial } from '../../../src/adapters/libp2p/early-dial.ts'
 import { sturdyWebSockets } from '../../../src/adapters/libp2p/patches/web-sockets.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'

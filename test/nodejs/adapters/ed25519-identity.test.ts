@@ -9,7 +9,7 @@ import {
 } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../../../src/adapters/identity/ed25519-verifier.nodejs.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 
 const seed = Uint8Array.from({ length: 32 }, (_, index) => index)
 const bytes = new Uint8Array([1, 2, 3])

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { repairFolder } from '../../../src/adapters/filesystem/salvage/repair-folder.ts'
 import { bytesOf, del, put, textOf } from '../../../src/conformance/storage-tools.ts'
-import type { Storage } from '../../../src/ports/storage.ts'
+import type { Storage } from '../../../src/dynamo/ports/storage.ts'
 
 /** Places in each file that the sweep damages. */
 const PLACES = Number(process.env['DYNAMESH_DAMAGE_PLACES'] ?? 3)

@@ -20,9 +20,9 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { bytesOf, collect, del, put, textOf } from '../../../src/conformance/storage-tools.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { prng } from '../../../src/core/prng.ts'
-import type { Storage } from '../../../src/ports/storage.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import type { Storage } from '../../../src/dynamo/ports/storage.ts'
 
 const ALL = { prefix: new Uint8Array() }
 let place: string

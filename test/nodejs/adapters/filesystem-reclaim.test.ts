@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
-import type { Storage } from '../../../src/ports/storage.ts'
+import type { Storage } from '../../../src/dynamo/ports/storage.ts'
 
 const rows = 16_000
 const keyOf = (row: number): Uint8Array =>

@@ -20,7 +20,7 @@ import { ClassicLevel } from 'classic-level'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { collect, put } from '../../../src/conformance/storage-tools.ts'
-import type { Storage } from '../../../src/ports/storage.ts'
+import type { Storage } from '../../../src/dynamo/ports/storage.ts'
 
 const ALL = { prefix: new Uint8Array() }
 const KEYS = Array.from({ length: 90 }, (_, index) => `row/${String(index).padStart(2, '0')}`)

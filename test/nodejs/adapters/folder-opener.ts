@@ -5,7 +5,7 @@
  * Argument: folder.
  */
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 
 const storage = filesystemStorage(process.argv[2] as string)
 try {

@@ -7,7 +7,7 @@
  */
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { collect, put } from '../../../src/conformance/storage-tools.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 
 const storage = filesystemStorage(process.argv[2] as string, { reserveBytes: 0 })
 await storage.open()

@@ -1,10 +1,10 @@
 /** What an admitted client can do below the gate. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { FrameKind } from '../../../src/adapters/libp2p/sessions/frame.ts'
+import { FrameKind } from '../../../src/adapters/libp2p/frame.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { NetworkHandlers } from '../../../src/ports/network.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { NetworkHandlers } from '../../../src/dynamo/ports/network.ts'
 import { frame, helloFrame, rudeGuest, type RudeGuest } from '../../setup/rude-guest.ts'
 import { quietHandlers, testNetwork, testRandom } from '../../setup/network-peers.ts'
 import { eventually, until } from '../../setup/until.ts'

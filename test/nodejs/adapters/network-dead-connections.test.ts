@@ -9,7 +9,7 @@ import { idleMs } from '../../../src/adapters/libp2p/sessions/heartbeat.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
+import type { Clock } from '../../../src/dynamo/ports/clock.ts'
 import { testClock, testNetwork } from '../../setup/network-peers.ts'
 import { until } from '../../setup/until.ts'
 

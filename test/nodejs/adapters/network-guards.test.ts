@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { guardedWebRtc } from '../../../src/adapters/libp2p/admission/guards.nodejs.ts'
 import type { Entrance, TransportFactory } from '../../../src/adapters/libp2p/transport-set.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
-import { strangerBytesMax, webRtcHandshakesMax } from '../../../src/core/limits.ts'
+import { strangerBytesMax, webRtcHandshakesMax } from '../../../src/dynamo/core/limits.ts'
 import { testNetwork } from '../../setup/network-peers.ts'
 import { until } from '../../setup/until.ts'
 

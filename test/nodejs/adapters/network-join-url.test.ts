@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { fetchPeerList, webSocketAddress } from '../../../src/adapters/libp2p/dialling/peer-list.ts'
+import { fetchPeerList, webSocketAddress } from '../../../src/adapters/libp2p/peer-list.ts'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { linkLines } from '../../../src/cli/report/link-lines.ts'
+import { linkLines } from '../../../src/cli/shell/report/link-lines.ts'
 import {
   createPeer,
   memoryStorage,

@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest'
 import { networkConformance, type NetworkPlace } from '../../../src/conformance/network.ts'
-import { sha256 } from '../../../src/core/bytes/hash.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { Network } from '../../../src/ports/network.ts'
+import { sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Network } from '../../../src/dynamo/ports/network.ts'
 import { testNetwork } from '../../setup/network-peers.ts'
 
 /** Networks on loopback. A network created again under the same name reuses its address. */

@@ -12,7 +12,7 @@ import {
   strangerBytesMax,
   strangersMax,
   strangersOfHostMax
-} from '../../../src/core/limits.ts'
+} from '../../../src/dynamo/core/limits.ts'
 import { testClock } from '../../setup/network-peers.ts'
 import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
 

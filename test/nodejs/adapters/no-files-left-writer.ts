@@ -8,7 +8,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { collect, put } from '../../../src/conformance/storage-tools.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 
 const storage = filesystemStorage(process.argv[2] as string, { reserveBytes: 0 })
 /** More than the engine's log takes before it needs a new file. */

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { exitCode } from '../../../src/cli/outcome/exit-code.ts'
+import { exitCode } from '../../../src/cli/shell/outcome/exit-code.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { projectFolder } from '../../setup/project.ts'
 
@@ -12,8 +12,8 @@ const source = (file: string): string => join(projectFolder, 'src', file)
 /** The start and the timers of the protocol fail an assertion once `condition` holds. */
 function planted(condition: string): string {
   return `
-    import { assert } from '${pathToFileURL(source('core/errors.ts')).href}'
-    import { MemberPeer } from '${pathToFileURL(source('protocol/roles/member-peer.ts')).href}'
+    import { assert } from '${pathToFileURL(source('dynamo/core/errors.ts')).href}'
+    import { MemberPeer } from '${pathToFileURL(source('dynamo/protocol/roles/member-peer.ts')).href}'
     let isReady = false
     const write = process.stdout.write.bind(process.stdout)
     process.stdout.write = (...text) => (isReady = true) && write(...text)

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { typedFolder } from '../../../src/cli/commands/create.ts'
-import { appName } from '../../../src/cli/create/create-app.ts'
+import { appName } from '../../../src/cli/dev/create/create-app.ts'
 import { readText } from '../../setup/project.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 

@@ -11,9 +11,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { controlServer, type ControlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { socketPathBytesMax } from '../../../src/platforms/nodejs/control/endpoint.ts'
-import { StoreError } from '../../../src/core/errors.ts'
-import { valueBytesMax } from '../../../src/core/limits.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import { SmallStore } from './small-store.ts'
 import {
   runCommand,

@@ -8,9 +8,9 @@ import { tmpdir, type NetworkInterfaceInfo } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { demoCertificate } from '../../../src/cli/demo/certificate.ts'
-import { lanHosts } from '../../../src/cli/demo/lan.ts'
-import { pageServer } from '../../../src/cli/demo/page-server.ts'
+import { demoCertificate } from '../../../src/cli/dev/demo/certificate.ts'
+import { lanHosts } from '../../../src/cli/dev/demo/lan.ts'
+import { pageServer } from '../../../src/cli/dev/demo/page-server.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'dynamesh-lan-'))
 afterAll(() => rm(folder, { recursive: true }))

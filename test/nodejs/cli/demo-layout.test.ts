@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { layoutSaver, planEdges, saveLayout } from '../../../src/cli/demo/layout.ts'
+import { layoutSaver, planEdges, saveLayout } from '../../../src/cli/dev/demo/layout.ts'
 
 const newFolder = (): Promise<string> => mkdtemp(join(tmpdir(), 'dynamesh-layout-'))
 

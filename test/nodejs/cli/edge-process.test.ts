@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { EdgeProcess, type EdgeSurroundings } from '../../../src/cli/demo/edge-process.ts'
+import { EdgeProcess, type EdgeSurroundings } from '../../../src/cli/dev/demo/edge-process.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
-import { choosePorts, type EdgePlan } from '../../../src/cli/demo/layout.ts'
+import { choosePorts, type EdgePlan } from '../../../src/cli/dev/demo/layout.ts'
 
 async function edgeProcess(surroundings: Partial<EdgeSurroundings>): Promise<EdgeProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-edge-'))

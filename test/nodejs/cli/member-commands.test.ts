@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { controlServer, type ControlServer } from '../../../src/platforms/nodejs/control/server.ts'
-import { StoreError } from '../../../src/core/errors.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
 import { SmallStore } from './small-store.ts'
 import {
   runCommand,

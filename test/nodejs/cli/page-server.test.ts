@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { openPageServer } from '../../../src/cli/demo/page-port.ts'
-import { pageServer, type PageServer } from '../../../src/cli/demo/page-server.ts'
+import { openPageServer } from '../../../src/cli/dev/demo/page-port.ts'
+import { pageServer, type PageServer } from '../../../src/cli/dev/demo/page-server.ts'
 
 let server: PageServer
 let folder: string

@@ -5,7 +5,7 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { valueBytesMax } from '../../../src/core/limits.ts'
+import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { long } from '../../setup/sample.ts'
 import {
   programWords,

@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { entryOptions } from '../../../src/cli/access/secrets.ts'
 import { startCommand } from '../../../src/cli/commands/start.ts'
-import { parseInvocation } from '../../../src/cli/invocation/arguments.ts'
+import { parseInvocation } from '../../../src/cli/shell/invocation/arguments.ts'
 import { readConfigFile } from '../../../src/cli/start/config-file.ts'
-import { namedPath } from '../../../src/cli/terminal/named-file.ts'
-import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
+import { namedPath } from '../../../src/cli/shell/terminal/named-file.ts'
+import type { Terminal } from '../../../src/cli/shell/terminal/terminal.ts'
 import {
   authorityOf,
   createKey,
@@ -20,7 +20,7 @@ import {
   issueTicket,
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
-import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
+import { parseTicketText, ticketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 

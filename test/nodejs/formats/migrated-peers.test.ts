@@ -12,7 +12,7 @@ import {
   type Storage
 } from '../../../src/entry/nodejs.ts'
 import { repairData } from '../../../src/platforms/nodejs/nodejs-repair.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { changedStorage } from '../../setup/changed-storage.ts'
 import {
   clusterEntries,

@@ -5,14 +5,17 @@
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { systemRandom } from '../../../src/adapters/system/system-random.ts'
-import { StoreError } from '../../../src/core/errors.ts'
-import type { Logger } from '../../../src/ports/logger.ts'
-import type { Storage, StorageRow } from '../../../src/ports/storage.ts'
-import { storedFormat } from '../../../src/core/stored-format.ts'
-import { encodeNumber, formatKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { rowMigration } from '../../../src/store/disk/earlier-releases/row-migration.ts'
-import { derivedRowsOf } from '../../../src/store/disk/derived-rows.ts'
-import { loadStorageState, type StorageState } from '../../../src/store/disk/storage-state.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import type { Logger } from '../../../src/dynamo/ports/logger.ts'
+import type { Storage, StorageRow } from '../../../src/dynamo/ports/storage.ts'
+import { storedFormat } from '../../../src/dynamo/core/stored-format.ts'
+import { encodeNumber, formatKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { rowMigration } from '../../../src/store/engine/disk/earlier-releases/row-migration.ts'
+import { derivedRowsOf } from '../../../src/store/engine/disk/derived-rows.ts'
+import {
+  loadStorageState,
+  type StorageState
+} from '../../../src/store/engine/disk/storage-state.ts'
 import { changedStorage } from '../../setup/changed-storage.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import {
@@ -26,7 +29,7 @@ import { bytes, errorOf } from '../../setup/peers.ts'
 import { rottingStorage } from '../../setup/rotting-storage.ts'
 
 rowMigration.provide(
-  () => import('../../../src/store/disk/earlier-releases/migration/migration.ts')
+  () => import('../../../src/store/engine/disk/earlier-releases/migration/migration.ts')
 )
 
 const fixture = readFixture()

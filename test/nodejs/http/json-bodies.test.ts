@@ -4,7 +4,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { faultsIn } from '../../../src/support/json-faults.ts'
+import { faultsIn } from '../../../src/app/runtime/json-faults.ts'
 import { encrypted, json, number, record, type Codec } from '../../../src/entry/nodejs.ts'
 import { errorOf } from '../../setup/peers.ts'
 import { serve } from './served.ts'

@@ -1,8 +1,8 @@
 /** Keys and lists over HTTP, and the description of all routes. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { routes } from '../../../src/bindings/http/routes.ts'
-import { keyBytesMax, siblingsMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { routes } from '../../../src/app/http/routes.ts'
+import { keyBytesMax, siblingsMax, valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { startCluster } from '../../setup/peers.ts'
 import { readText } from '../../setup/project.ts'
 import { asJson, description, resolved, serve, site, type Served } from './served.ts'

@@ -2,10 +2,10 @@
  * Answers keep their sizes whatever is stored, and a value that cannot be shown hides only itself.
  */
 import { describe, expect, test } from 'vitest'
-import { Accounts, heldBytesMax, smallBytesMax } from '../../../src/bindings/http/accounts.ts'
-import { Gate } from '../../../src/bindings/http/gate.ts'
-import { itemRow } from '../../../src/bindings/http/items.ts'
-import { valueBytesMax } from '../../../src/core/limits.ts'
+import { Accounts, heldBytesMax, smallBytesMax } from '../../../src/app/http/accounts.ts'
+import { Gate } from '../../../src/app/http/gate.ts'
+import { itemRow } from '../../../src/app/http/items.ts'
+import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { json, type Codec, type RangeEntry } from '../../../src/entry/nodejs.ts'
 import { errorOf, startPeer } from '../../setup/peers.ts'
 import { asJson, everything, serve, site, type StreamEvent } from './served.ts'

@@ -1,12 +1,12 @@
 /** Histories, hooks and declared derived lists in `testApp`. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { linesOf } from '../../../src/bindings/history/stored.ts'
+import { linesOf } from '../../../src/app/history/stored.ts'
 import { defineAction, operateActions, type ActionDefinitions } from '../../../src/entry/actions.ts'
 import { encrypted, text, type Peer } from '../../../src/entry/public.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../src/entry/teams.ts'
 import { testApp, type TestAppOptions } from '../../../src/entry/testing.ts'
-import { writingAs } from '../../../src/support/write-author.ts'
+import { writingAs } from '../../../src/store/support/write-author.ts'
 import { until } from '../../setup/until.ts'
 import { boiler, model, type Job } from './firm.ts'
 

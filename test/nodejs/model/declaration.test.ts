@@ -1,13 +1,13 @@
 /** What `defineModel` refuses, and what a model does to a ticket. */
 import { expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
-import { grantsFor, teamsMaxOf } from '../../../src/bindings/teams/grants.ts'
-import { newTeamId } from '../../../src/bindings/teams/ids.ts'
-import { checkedRules } from '../../../src/bindings/teams/rules.ts'
+import { grantsFor, teamsMaxOf } from '../../../src/app/members/grants.ts'
+import { newTeamId } from '../../../src/app/model/ids.ts'
+import { checkedRules } from '../../../src/app/model/rules.ts'
 import { authorityOf, createKey, encrypted, issueTicket, text } from '../../../src/entry/nodejs.ts'
 import { defineModel, defineTeams, type RoleLimits } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
-import { userBytesMax } from '../../../src/support/user-name.ts'
+import { userBytesMax } from '../../../src/store/support/user-name.ts'
 import { job, model, type Job } from './plumbers.ts'
 
 const keys = [{ id: 'k', key: new Uint8Array(32).fill(7) }]

@@ -1,6 +1,6 @@
 /** What an honest page gets from a model: typed collections, an answer at the call, and `can`. */
 import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
-import { problemsOfDevice } from '../../../src/bindings/session/all-work.ts'
+import { problemsOfDevice } from '../../../src/app/session/all-work.ts'
 import { readableValues, type Peer } from '../../../src/entry/nodejs.ts'
 import { collectionsOf, defineModel } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'

@@ -9,10 +9,10 @@ import {
   type Registration,
   type RelayMessage
 } from '../../../src/adapters/libp2p/rendezvous/wire.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { startRelay, type Relay, type RelayOptions } from '../../../src/entry/relay.ts'
-import type { Identity } from '../../../src/ports/identity.ts'
-import type { NetworkHandlers } from '../../../src/ports/network.ts'
+import type { Identity } from '../../../src/dynamo/ports/identity.ts'
+import type { NetworkHandlers } from '../../../src/dynamo/ports/network.ts'
 import { quietHandlers, testNetwork, testRandom } from '../../setup/network-peers.ts'
 import { samplesOf } from '../../setup/scrape.ts'
 import { until } from '../../setup/until.ts'

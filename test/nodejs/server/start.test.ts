@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { isUserGone } from '../../../src/bindings/rendered/page-logins.ts'
+import { isUserGone } from '../../../src/app/rendered/page-logins.ts'
 import { defineAction, refuse } from '../../../src/entry/actions.ts'
 import { renderedEntries } from '../../../src/entry/rendered.ts'
 import { startServer } from '../../../src/entry/server.ts'

@@ -1,9 +1,9 @@
 /** Two apps of one origin, at `/shop/` and `/club/`, in one browser. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { Account } from '../../../src/bindings/session/app-server.ts'
-import { LoginMemory } from '../../../src/bindings/session/login-memory.ts'
-import { storageOf } from '../../../src/bindings/session/neighbours.ts'
-import { isSigningOut } from '../../../src/bindings/session/signing-out-cookie.ts'
+import type { Account } from '../../../src/app/session/app-server.ts'
+import { LoginMemory } from '../../../src/app/session/login-memory.ts'
+import { storageOf } from '../../../src/app/session/neighbours.ts'
+import { isSigningOut } from '../../../src/app/session/signing-out-cookie.ts'
 
 const account = (cluster: string, authority: string) => ({ user: 'ada', cluster, authority })
 

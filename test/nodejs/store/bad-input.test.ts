@@ -3,13 +3,13 @@
  * those of the catalogue of bad inputs.
  */
 import { describe, expect, test } from 'vitest'
-import { crc32 } from '../../../src/core/bytes/crc32.ts'
+import { crc32 } from '../../../src/dynamo/core/bytes/crc32.ts'
 import {
   requestBytesInFlightMax,
   requestsInFlightMax,
   siblingsMax,
   valueBytesMax
-} from '../../../src/core/limits.ts'
+} from '../../../src/dynamo/core/limits.ts'
 import { asContext, json, type StoreError } from '../../../src/entry/nodejs.ts'
 import { long } from '../../setup/sample.ts'
 import {

@@ -7,23 +7,27 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { FrameKind } from '../../../src/adapters/libp2p/sessions/frame.ts'
+import { FrameKind } from '../../../src/adapters/libp2p/frame.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
-import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
-import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import { issueTicket, memberTerms, type TicketTerms } from '../../../src/core/members/ticket.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
+import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Actor, PeerId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import {
+  issueTicket,
+  memberTerms,
+  type TicketTerms
+} from '../../../src/dynamo/core/members/ticket.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { emptyRecord, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
 import {
   createSecret,
   type ErrorCode,
   type Peer,
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
-import { helloSeal } from '../../../src/store/engine/hello-seal.ts'
+import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
 import { testRandom } from '../../setup/network-peers.ts'
 import {
   frame,

@@ -7,8 +7,8 @@ import {
   memoryStorage,
   text
 } from '../../../src/entry/nodejs.ts'
-import { lastRunKey } from '../../../src/store/disk/last-run-key.ts'
-import { Leader } from '../../../src/store/tabs/leader.ts'
+import { lastRunKey } from '../../../src/store/engine/disk/last-run-key.ts'
+import { Leader } from '../../../src/store/peer/tabs/leader.ts'
 import { addressOf, startPeer } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 import { origin } from './origin.ts'

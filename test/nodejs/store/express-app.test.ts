@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import express, { type Router } from 'express'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { termsOf } from '../../../src/core/members/ticket.ts'
+import { termsOf } from '../../../src/dynamo/core/members/ticket.ts'
 import {
   authorityOf,
   createKey,
@@ -20,7 +20,7 @@ import {
   type Peer,
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import {
   addressOf,

@@ -8,7 +8,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { laneProtocols } from '../../../src/adapters/libp2p/sessions/frame.ts'
+import { laneProtocols } from '../../../src/adapters/libp2p/frame.ts'
 import {
   authorityOf,
   createKey,

@@ -1,8 +1,8 @@
 /** When a page that is opened again loads its engine, under virtual time. */
 import { expect, onTestFinished, test } from 'vitest'
 import { memoryStorage, text, type Peer } from '../../../src/entry/nodejs.ts'
-import type { TabPlatform } from '../../../src/store/tabs/tab.ts'
-import { until as shows } from '../../../src/support/live.ts'
+import type { TabPlatform } from '../../../src/store/peer/tabs/tab.ts'
+import { until as shows } from '../../../src/store/support/live.ts'
 import { settled, virtualClock } from '../../setup/virtual-clock.ts'
 import { origin } from './origin.ts'
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { createSecret } from '../../../src/entry/nodejs.ts'
-import { helloSeal } from '../../../src/store/engine/hello-seal.ts'
+import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
 import { testRandom } from '../../setup/network-peers.ts'
 import { errorOf } from '../../setup/peers.ts'
 

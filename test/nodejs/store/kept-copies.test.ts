@@ -1,20 +1,24 @@
 import { describe, expect, test } from 'vitest'
-import { equalBytes } from '../../../src/core/bytes/bytes.ts'
-import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
+import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { actorOf, type ReplicaId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
 import {
   emptyRecord,
   isDeleted,
   mergeRecords,
   type WholeRecord
-} from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
-import { keptKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { KeptCopies } from '../../../src/store/local/kept-copies.ts'
-import { cursorKey, cursorMarkKey, spanMarkKey } from '../../../src/store/local/kept-row-writing.ts'
-import { spanOf } from '../../../src/store/local/spans.ts'
+import { keptKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { KeptCopies } from '../../../src/store/sync/local/kept-copies.ts'
+import {
+  cursorKey,
+  cursorMarkKey,
+  spanMarkKey
+} from '../../../src/store/sync/local/kept-row-writing.ts'
+import { spanOf } from '../../../src/store/sync/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'
 import { rottingStorage } from '../../setup/rotting-storage.ts'

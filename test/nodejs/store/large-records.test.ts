@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
-import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
-import { partBytesMaxDefault, readBytesMax, valueBytesMax } from '../../../src/core/limits.ts'
-import { nothingSuperseded } from '../../../src/core/versions/record.ts'
-import { siblingsAlone } from '../../../src/core/versions/record-values.ts'
+import { actorOf, type ReplicaId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import {
+  partBytesMaxDefault,
+  readBytesMax,
+  valueBytesMax
+} from '../../../src/dynamo/core/limits.ts'
+import { nothingSuperseded } from '../../../src/dynamo/core/versions/record.ts'
+import { siblingsAlone } from '../../../src/dynamo/core/versions/record-values.ts'
 import { asContext, memoryStorage, type Peer, type Storage } from '../../../src/entry/nodejs.ts'
-import { withValueRows, encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
-import { rowKey, type LocalRow } from '../../../src/protocol/machine/storage-layout.ts'
+import { withValueRows, encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
+import { rowKey, type LocalRow } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { long } from '../../setup/sample.ts'
 import {
   bytes,

@@ -2,7 +2,7 @@
  * Live lists beyond the sizes that a range read returns, and that a watch holds for its windows.
  */
 import { expect, test } from 'vitest'
-import { rangeLimitMax } from '../../../src/core/limits.ts'
+import { rangeLimitMax } from '../../../src/dynamo/core/limits.ts'
 import { text, type Live, type Peer } from '../../../src/entry/nodejs.ts'
 import { startPeer } from '../../setup/peers.ts'
 import { long } from '../../setup/sample.ts'

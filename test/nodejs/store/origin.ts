@@ -8,12 +8,12 @@ import {
   type PeerOptions,
   type Storage
 } from '../../../src/entry/nodejs.ts'
-import { checkPeerOptions } from '../../../src/store/input/options.ts'
-import { libraryVersion } from '../../../src/store/tabs/channel.ts'
-import { lead, type Term } from '../../../src/store/tabs/leader.ts'
-import { PublicPeer } from '../../../src/store/peer.ts'
-import { TabLink } from '../../../src/store/tabs/tab-link.ts'
-import { Tab, type TabPlatform } from '../../../src/store/tabs/tab.ts'
+import { checkPeerOptions } from '../../../src/store/engine/input/options.ts'
+import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
+import { lead, type Term } from '../../../src/store/peer/tabs/leader.ts'
+import { PublicPeer } from '../../../src/store/peer/peer.ts'
+import { TabLink } from '../../../src/store/peer/tabs/tab-link.ts'
+import { Tab, type TabPlatform } from '../../../src/store/peer/tabs/tab.ts'
 import { startPeer } from '../../setup/peers.ts'
 
 const peers: Peer[] = []
@@ -72,7 +72,7 @@ export function origin(
         origin: webOrigin,
         rows: storage,
         load,
-        loadOutbox: () => import('../../../src/store/outbox/stored-overlay.ts'),
+        loadOutbox: () => import('../../../src/store/sync/outbox/stored-overlay.ts'),
         onLeaving,
         onLifecycle,
         ...parts

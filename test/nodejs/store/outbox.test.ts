@@ -3,7 +3,7 @@
  * run under virtual time.
  */
 import { expect, test } from 'vitest'
-import { valueBytesMax } from '../../../src/core/limits.ts'
+import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import {
   authorityOf,
   createKey,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { actionsOf } from '../../../src/entry/actions.ts'
 import type { DevicePart, PartWork } from '../../../src/entry/nodejs.ts'
-import { cell } from '../../../src/support/live.ts'
+import { cell } from '../../../src/store/support/live.ts'
 import { errorOf } from '../../setup/peers.ts'
 import { twoTabs } from './origin.ts'
 

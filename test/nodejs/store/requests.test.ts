@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { asContext } from '../../../src/store/api/keys.ts'
-import type { Logger } from '../../../src/ports/logger.ts'
+import type { Logger } from '../../../src/dynamo/ports/logger.ts'
 import { bytes, errorOf, keyTexts, startCluster, startPeer, until } from '../../setup/peers.ts'
 
 describe('a peer alone', () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
-import { secretProblem } from '../../../src/store/input/secret.ts'
+import { secretProblem } from '../../../src/store/engine/input/secret.ts'
 import { until } from '../../setup/until.ts'
 
 const [secret, newSecret] = [createSecret(), createSecret()]

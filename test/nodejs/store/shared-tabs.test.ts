@@ -4,14 +4,14 @@
  */
 import { describe, expect, test, vi, type MockInstance } from 'vitest'
 import { counter, createSecret, json, text, type Peer } from '../../../src/entry/nodejs.ts'
-import { compareVersions, libraryVersion } from '../../../src/store/tabs/channel.ts'
+import { compareVersions, libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
 import { readText } from '../../setup/project.ts'
 import { errorOf, keyTexts, nextEvent, startPeer } from '../../setup/peers.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { freezers, leaving, origin, twoTabs } from './origin.ts'
-import { Drafts } from '../../../src/store/outbox/drafts.ts'
-import { Reads } from '../../../src/store/requests/reads.ts'
-import { Calls } from '../../../src/store/engine/calls.ts'
+import { Drafts } from '../../../src/store/sync/outbox/drafts.ts'
+import { Reads } from '../../../src/store/sync/requests/reads.ts'
+import { Calls } from '../../../src/store/engine/driver/calls.ts'
 
 /** Loses the next result between tabs that has this field. */
 function loseResult(field: string): Promise<void> {

@@ -8,7 +8,7 @@ import {
   StoreError,
   type Storage
 } from '../../../src/entry/nodejs.ts'
-import { metaKey, rowKey, spareKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { metaKey, rowKey, spareKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import {
   addressOf,
   bytes,

@@ -7,7 +7,7 @@ import {
   type Collection,
   type Peer
 } from '../../../src/entry/nodejs.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { startPeer } from '../../setup/peers.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { freezers, origin } from './origin.ts'

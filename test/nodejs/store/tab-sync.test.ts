@@ -1,6 +1,6 @@
 /** What `sync()` and `refused()` say in a tab, also at the first look. */
 import { describe, expect, test } from 'vitest'
-import { keyBytesMax, requestsInFlightMax } from '../../../src/core/limits.ts'
+import { keyBytesMax, requestsInFlightMax } from '../../../src/dynamo/core/limits.ts'
 import {
   authorityOf,
   createKey,

@@ -1,13 +1,13 @@
 import { get } from 'node:http'
 import { expect, test } from 'vitest'
-import { grantsKey } from '../../../src/core/members/grants.ts'
-import { signMember } from '../../../src/core/members/member-record.ts'
-import { termsOf } from '../../../src/core/members/ticket.ts'
+import { grantsKey } from '../../../src/dynamo/core/members/grants.ts'
+import { signMember } from '../../../src/dynamo/core/members/member-record.ts'
+import { termsOf } from '../../../src/dynamo/core/members/ticket.ts'
 import {
   ed25519Identity,
   ed25519Verifier
 } from '../../../src/adapters/identity/ed25519-identity.ts'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   authorityOf,
   createKey,
@@ -17,9 +17,9 @@ import {
   type TicketGrant,
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
-import { encodeHello, judgeHello } from '../../../src/protocol/membership/hello.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
-import { keyBytes } from '../../../src/support/key-input.ts'
+import { encodeHello, judgeHello } from '../../../src/dynamo/protocol/membership/hello.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { keyBytes } from '../../../src/store/support/key-input.ts'
 import { addressOf, errorOf, nextEvent, startPeer, until } from '../../setup/peers.ts'
 
 const key = createKey()

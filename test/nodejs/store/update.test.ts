@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { requestsInFlightMax } from '../../../src/core/limits.ts'
+import { requestsInFlightMax } from '../../../src/dynamo/core/limits.ts'
 import { json, type KeyInput, type Peer } from '../../../src/entry/nodejs.ts'
 import { errorOf, startCluster, startPeer } from '../../setup/peers.ts'
 

@@ -1,9 +1,9 @@
 /** A stream whose bucket is silent, loses objects, ignores conditions, or has another time. */
 import { expect, test, vi } from 'vitest'
-import { StoreError } from '../../../src/core/errors.ts'
-import { names } from '../../../src/store/stream/format.ts'
-import { untilFree } from '../../../src/store/stream/holding.ts'
-import { withPatientReads } from '../../../src/store/stream/patient-reads.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import { names } from '../../../src/store/backup/format.ts'
+import { untilFree } from '../../../src/store/backup/holding.ts'
+import { withPatientReads } from '../../../src/store/backup/patient-reads.ts'
 import { addressOf, startPeer } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 import type { VirtualClock } from '../../setup/virtual-clock.ts'

@@ -1,13 +1,17 @@
 /** A bucket in memory for the streams of real peers, under a clock that the test moves. */
 import { onTestFinished } from 'vitest'
-import { StoreError } from '../../../src/core/errors.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
-import { SpillingRows } from '../../../src/platforms/nodejs/stream/spilling-rows.ts'
-import { Moment } from '../../../src/store/stream/moment.ts'
-import { SealedBucket } from '../../../src/store/stream/sealed-bucket.ts'
-import { BackupStream } from '../../../src/store/stream/stream.ts'
-import { takeInBlocks } from '../../../src/store/stream/take-in.ts'
-import { streamTimesDefault, type Bucket, type StreamTimes } from '../../../src/support/bucket.ts'
+import { SpillingRows } from '../../../src/platforms/nodejs/backup/spilling-rows.ts'
+import { Moment } from '../../../src/store/backup/moment.ts'
+import { SealedBucket } from '../../../src/store/backup/sealed-bucket.ts'
+import { BackupStream } from '../../../src/store/backup/stream.ts'
+import { takeInBlocks } from '../../../src/store/backup/take-in.ts'
+import {
+  streamTimesDefault,
+  type Bucket,
+  type StreamTimes
+} from '../../../src/store/support/bucket.ts'
 import { startPeer } from '../../setup/peers.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 

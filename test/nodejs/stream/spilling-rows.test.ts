@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { SpillingRows } from '../../../src/platforms/nodejs/stream/spilling-rows.ts'
+import { SpillingRows } from '../../../src/platforms/nodejs/backup/spilling-rows.ts'
 
 test('rows are those of a Map, whenever they move to the temporary file', () => {
   const key = fc.string({ unit: fc.constantFrom('a', '\0', '\xff'), minLength: 1, maxLength: 3 })

@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest'
 import { isStoreError, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { defineTeams, type Team, type TeamRules, type Teams } from '../../../src/entry/teams.ts'
 import { testApp } from '../../../src/entry/testing.ts'
-import { until, type Live } from '../../../src/support/live.ts'
+import { until, type Live } from '../../../src/store/support/live.ts'
 
 export const rules = defineTeams({
   roles: {

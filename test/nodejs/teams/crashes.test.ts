@@ -2,23 +2,18 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { hashOf, newTeamId } from '../../../src/bindings/teams/ids.ts'
-import { Memberships } from '../../../src/bindings/teams/memberships.ts'
-import type { Change } from '../../../src/bindings/teams/roster.ts'
-import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import {
-  generationId,
-  rosterKey,
-  teamListOf,
-  userListOf
-} from '../../../src/bindings/teams/stored.ts'
-import { grantsKey } from '../../../src/core/members/grants.ts'
+import { hashOf, newTeamId } from '../../../src/app/model/ids.ts'
+import { Memberships } from '../../../src/app/members/memberships.ts'
+import type { Change } from '../../../src/app/members/roster.ts'
+import { checkedRules } from '../../../src/app/model/rules.ts'
+import { generationId, rosterKey, teamListOf, userListOf } from '../../../src/app/members/stored.ts'
+import { grantsKey } from '../../../src/dynamo/core/members/grants.ts'
 import type { Peer, TicketGrant } from '../../../src/entry/server.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
 import { ownId, teamsOf } from '../../../src/entry/teams.ts'
 import { testCluster } from '../../../src/entry/testing.ts'
-import { grantOf } from '../../../src/support/grant-input.ts'
-import { keyBytes } from '../../../src/support/key-input.ts'
+import { grantOf } from '../../../src/store/support/grant-input.ts'
+import { keyBytes } from '../../../src/store/support/key-input.ts'
 import { nextEvent, temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { backEnd as appBackEnd, listening } from '../server/app.ts'

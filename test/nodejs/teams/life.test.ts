@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { text } from '../../../src/entry/nodejs.ts'
 import { authorOf, defineTeams, ownId, userGroup } from '../../../src/entry/teams.ts'
-import { erasingOf } from '../../../src/bindings/teams/stored.ts'
+import { erasingOf } from '../../../src/app/members/stored.ts'
 import { flat, notesOf, outcomeOf, started, teamOf, when, without } from './app.ts'
 
 describe('founding', () => {

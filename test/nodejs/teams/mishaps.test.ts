@@ -1,11 +1,11 @@
 /** What goes wrong around a change of a team: mangled links, races and half a backup. */
 import { expect, test } from 'vitest'
-import { newTeamId } from '../../../src/bindings/teams/ids.ts'
-import { newInvitation, proofOf } from '../../../src/bindings/teams/invitations.ts'
-import { Memberships } from '../../../src/bindings/teams/memberships.ts'
-import type { Roster } from '../../../src/bindings/teams/roster.ts'
-import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import { erasingOf, rosterKey, userListOf } from '../../../src/bindings/teams/stored.ts'
+import { newTeamId } from '../../../src/app/model/ids.ts'
+import { newInvitation, proofOf } from '../../../src/app/teams/invitations.ts'
+import { Memberships } from '../../../src/app/members/memberships.ts'
+import type { Roster } from '../../../src/app/members/roster.ts'
+import { checkedRules } from '../../../src/app/model/rules.ts'
+import { erasingOf, rosterKey, userListOf } from '../../../src/app/members/stored.ts'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { outcomeOf, rules, started, teamOf, without } from './app.ts'
 

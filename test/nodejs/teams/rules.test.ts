@@ -1,12 +1,12 @@
 /** The checks of an app's rules, of own entries and of the roster's bounds, which need no cluster. */
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { teamsMaxOf } from '../../../src/bindings/teams/grants.ts'
-import { outcomeOf, type Change, type Roster } from '../../../src/bindings/teams/roster.ts'
-import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import { logOf } from '../../../src/core/document-log.ts'
-import { grantsKey } from '../../../src/core/members/grants.ts'
-import { termsOf, type TicketTerms } from '../../../src/core/members/ticket.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
+import { teamsMaxOf } from '../../../src/app/members/grants.ts'
+import { outcomeOf, type Change, type Roster } from '../../../src/app/members/roster.ts'
+import { checkedRules } from '../../../src/app/model/rules.ts'
+import { logOf } from '../../../src/dynamo/core/document-log.ts'
+import { grantsKey } from '../../../src/dynamo/core/members/grants.ts'
+import { termsOf, type TicketTerms } from '../../../src/dynamo/core/members/ticket.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import { authorityOf, createKey, issueTicket, type TicketGrant } from '../../../src/entry/server.ts'
 import {
   authorOf,
@@ -16,11 +16,11 @@ import {
   type TeamCollectionOf,
   type TeamRules
 } from '../../../src/entry/teams.ts'
-import { rightsLost } from '../../../src/store/access/ticket-choice.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
-import { grantOf } from '../../../src/support/grant-input.ts'
-import { keyBytes } from '../../../src/support/key-input.ts'
-import { utf8 } from '../../../src/support/text.ts'
+import { rightsLost } from '../../../src/store/engine/access/ticket-choice.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { grantOf } from '../../../src/store/support/grant-input.ts'
+import { keyBytes } from '../../../src/store/support/key-input.ts'
+import { utf8 } from '../../../src/store/support/text.ts'
 import { rules, type Rules } from './app.ts'
 
 const admin = { notes: 'write', members: 'manage' } as const

@@ -2,9 +2,9 @@
  * The commands of the command line, from the same data as `--help`. A flag that many commands share
  * is described once.
  */
-import { usageLine } from '../../../src/cli/invocation/arguments.ts'
-import type { Command, Flag } from '../../../src/cli/invocation/command.ts'
-import { exitCodeHelp } from '../../../src/cli/outcome/exit-code.ts'
+import { usageLine } from '../../../src/cli/shell/invocation/arguments.ts'
+import type { Command, Flag } from '../../../src/cli/shell/invocation/command.ts'
+import { exitCodeHelp } from '../../../src/cli/shell/outcome/exit-code.ts'
 import { allCommands } from '../../../src/cli/program.ts'
 import { code, fenced, paragraphs, table } from './markdown.ts'
 

@@ -39,10 +39,10 @@ export const entries = [
 /** The modules below `src/` whose exports the reference describes. */
 const modules = [
   ...entries,
-  'core/error-table',
-  'core/limits',
-  'core/members/ticket',
-  'store/input/secret'
+  'dynamo/core/error-table',
+  'dynamo/core/limits',
+  'dynamo/core/members/ticket',
+  'store/engine/input/secret'
 ] as const
 export type Module = (typeof modules)[number]
 

@@ -2,7 +2,7 @@
  * A section for each error code, under its class: what it means, what to do, and whether a retry
  * can help.
  */
-import { errorCodes } from '../../../src/core/errors.ts'
+import { errorCodes } from '../../../src/dynamo/core/errors.ts'
 import { meaningOf, nameOf, ownMembersOf, requiredTagOf } from './declarations.ts'
 import { paragraphs } from './markdown.ts'
 
@@ -25,7 +25,7 @@ function errorSection({
   readonly retryable: boolean
 }): readonly string[] {
   const declaration = ownMembersOf('ErrorTable').find(member => nameOf(member) === code)
-  if (declaration === undefined) throw new Error(`${code} is not in src/core/error-table.ts`)
+  if (declaration === undefined) throw new Error(`${code} is not in src/dynamo/core/error-table.ts`)
   return [
     `### ${code}`,
     `${meaningOf(declaration)}${retryable ? ' *Retryable.*' : ''}`,

@@ -1,7 +1,7 @@
 /** The limits that applications meet, by subject, each with its value and its comment. */
-import * as coreLimits from '../../../src/core/limits.ts'
-import { clockSkewMsMax, ticketBytesMax } from '../../../src/core/members/ticket.ts'
-import { secretLengthMax } from '../../../src/store/input/secret.ts'
+import * as coreLimits from '../../../src/dynamo/core/limits.ts'
+import { clockSkewMsMax, ticketBytesMax } from '../../../src/dynamo/core/members/ticket.ts'
+import { secretLengthMax } from '../../../src/store/engine/input/secret.ts'
 import { declarationsOf, exportsOf, meaningOf } from './declarations.ts'
 import { code, paragraphs, table } from './markdown.ts'
 
@@ -98,9 +98,9 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
 }
 
 const symbols = new Map([
-  ...exportsOf('core/limits'),
-  ...exportsOf('core/members/ticket'),
-  ...exportsOf('store/input/secret')
+  ...exportsOf('dynamo/core/limits'),
+  ...exportsOf('dynamo/core/members/ticket'),
+  ...exportsOf('store/engine/input/secret')
 ])
 
 export function limitSections(): string {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import protobuf from 'protobufjs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decodeMember, encodeMember } from '../../../src/core/members/member-record.ts'
+import { decodeMember, encodeMember } from '../../../src/dynamo/core/members/member-record.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, StorageRow } from '../../../src/entry/nodejs.ts'
 import {
@@ -18,19 +18,19 @@ import {
   headsPrefix,
   unbrokenCodec,
   unbrokenKey
-} from '../../../src/protocol/feed/log-rows.ts'
+} from '../../../src/dynamo/protocol/feed/log-rows.ts'
 import {
   decodeNumber,
   decodeRow,
   formatKey,
   prefixes
-} from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
-import { gravesIn } from '../../../src/protocol/replica/grave-rows.ts'
-import { rowOfGrave } from '../../../src/protocol/replica/grave-keys.ts'
-import { decodeKept } from '../../../src/store/local/kept-rows.ts'
-import { encodeKept } from '../../../src/store/local/kept-row-writing.ts'
-import { decodeEntry, encodeEntry } from '../../../src/store/outbox/entry-row.ts'
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
+import { gravesIn } from '../../../src/dynamo/protocol/replica/grave-rows.ts'
+import { rowOfGrave } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
+import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
+import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { decodeEntry, encodeEntry } from '../../../src/store/sync/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { readText } from '../../setup/project.ts'
 import {
@@ -154,7 +154,7 @@ beforeAll(async () => {
     ...(await storedIn(join(scratch, 'today'), options)),
     backupNumber: numberIn(Buffer.concat(chunks)),
     contextNumber: Buffer.from(written.context).readUInt8(),
-    schema: readText('src/protocol/wire/wire.proto')
+    schema: readText('src/dynamo/protocol/wire/wire.proto')
   }
 })
 

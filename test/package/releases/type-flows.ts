@@ -14,7 +14,8 @@ export const flowOfParameters = (flow: Flow): Flow => (flow === 'input' ? 'argum
  * What no entry exports from these folders is machinery, such as the `ringPeer` of a simulated peer.
  * A program can only pass it on.
  */
-const machinery = /\/dist\/(protocol|adapters|simulation|store\/(?!api\/|collections\/))/
+const machinery =
+  /\/dist\/(dynamo\/protocol|adapters|simulation|store\/(?!(api|crdt|support|peer\/collections)\/))/
 
 export const isOurs = (symbol: ts.Symbol): boolean =>
   symbol.declarations?.some(

@@ -3,7 +3,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
-import type { Storage, StorageRow } from '../../../src/ports/storage.ts'
+import type { Storage, StorageRow } from '../../../src/dynamo/ports/storage.ts'
 
 /** Keys and values in base64. */
 export type DumpedRows = readonly (readonly [key: string, value: string])[]

@@ -22,7 +22,7 @@ import {
   type Peer,
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
-import { libraryVersion } from '../../../src/store/tabs/channel.ts'
+import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
 import { openProfile } from '../launch.ts'
 
 /** Each ends a tab, and may return a function that brings it back. */

@@ -11,7 +11,7 @@ import {
   type Entry,
   type PeerOptions
 } from '../../../src/entry/browser-split.ts'
-import { useEntries } from '../../../src/bindings/react/live-hooks.ts'
+import { useEntries } from '../../../src/integrations/react/live-hooks.ts'
 
 const options = JSON.parse(new URLSearchParams(location.search).get('options') ?? '') as PeerOptions
 const peer = await createPeer(options)

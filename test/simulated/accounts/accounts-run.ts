@@ -2,11 +2,11 @@
  * One random run of the accounts. Three back ends race for addresses, tokens and a count, and end
  * logins, while the simulator's faults hit them and the servers.
  */
-import { abandonedAfterMs } from '../../../src/bindings/accounts/notes.ts'
-import { basicSchema, type Row, type Table } from '../../../src/bindings/accounts/schema.ts'
-import { Tables } from '../../../src/bindings/accounts/tables.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { abandonedAfterMs } from '../../../src/integrations/better-auth/notes.ts'
+import { basicSchema, type Row, type Table } from '../../../src/integrations/better-auth/schema.ts'
+import { Tables } from '../../../src/integrations/better-auth/tables.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
 import { FaultSchedule } from '../../../src/simulation/faults/fault-schedule.ts'
 import { Faults } from '../../../src/simulation/faults/faults.ts'

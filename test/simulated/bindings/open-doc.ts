@@ -1,8 +1,8 @@
 /** Opens Yjs documents on simulated peers, with virtual time and seeded chance. */
 import { Doc } from 'yjs'
-import { DocSync } from '../../../src/bindings/yjs/doc-sync.ts'
-import { realSurroundings, type Surroundings } from '../../../src/bindings/yjs/surroundings.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
+import { realSurroundings, type Surroundings } from '../../../src/integrations/yjs/surroundings.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { KeyInput, Peer, StoreError } from '../../../src/entry/public.ts'
 import type { DocOptions, SyncedDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'

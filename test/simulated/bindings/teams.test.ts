@@ -1,9 +1,9 @@
 /** What few days reach of teams. */
 import { expect, onTestFinished, test } from 'vitest'
-import { aboutId, teamListOf } from '../../../src/bindings/teams/stored.ts'
-import { limitReserveBytesMin } from '../../../src/core/limits.ts'
+import { aboutId, teamListOf } from '../../../src/app/members/stored.ts'
+import { limitReserveBytesMin } from '../../../src/dynamo/core/limits.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
-import { lastRestore, markRestored } from '../../../src/support/restore-mark.ts'
+import { lastRestore, markRestored } from '../../../src/store/support/restore-mark.ts'
 import { ada } from '../../setup/cast.ts'
 import { inRealm, installRealms } from '../day/realm.ts'
 import { Scene } from '../day/scene.ts'

@@ -2,7 +2,7 @@
  * One random run of notes on a laptop, with three servers. Each story has a note of its own. A seed
  * chooses their order, what is typed, how the link fails, and which server crashes meanwhile.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { deleteDoc } from '../../../src/entry/yjs.ts'
 import { guardedCluster, type GuardedCluster } from '../scenarios/authority.ts'
 import { openNote, type OpenNote } from './open-doc.ts'

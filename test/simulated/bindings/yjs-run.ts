@@ -4,10 +4,10 @@
  * unique, so the checks can name the edit that is missing.
  */
 import { applyUpdate, Doc } from 'yjs'
-import { parsedName } from '../../../src/bindings/yjs/log-items.ts'
-import { concatBytes } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { mergeRecords } from '../../../src/core/versions/record.ts'
+import { parsedName } from '../../../src/integrations/yjs/log-items.ts'
+import { concatBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { mergeRecords } from '../../../src/dynamo/core/versions/record.ts'
 import { guardedCluster, idOf, type GuardedCluster } from '../scenarios/authority.ts'
 import { openNote, storedText, type OpenNote } from './open-doc.ts'
 

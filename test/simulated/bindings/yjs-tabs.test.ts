@@ -1,8 +1,8 @@
 /** A document that is open in two tabs. */
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
-import { DocSync } from '../../../src/bindings/yjs/doc-sync.ts'
-import { realSurroundings } from '../../../src/bindings/yjs/surroundings.ts'
+import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
+import { realSurroundings } from '../../../src/integrations/yjs/surroundings.ts'
 import type { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
 import { twoTabs } from '../scenarios/two-tabs.ts'
 import { storedText } from './open-doc.ts'

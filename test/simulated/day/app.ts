@@ -1,7 +1,7 @@
 /** How the app uses the library, in the page and on its server. */
-import { sessionHandlerOn, type SessionHandler } from '../../../src/bindings/session/handler.ts'
-import { openSessionOn, type Openers } from '../../../src/bindings/session/session.ts'
-import type { Session, SessionProblem } from '../../../src/bindings/session/types.ts'
+import { sessionHandlerOn, type SessionHandler } from '../../../src/app/session/handler.ts'
+import { openSessionOn, type Openers } from '../../../src/app/session/session.ts'
+import type { Session, SessionProblem } from '../../../src/app/session/types.ts'
 import { isStoreError, type Peer } from '../../../src/entry/public.ts'
 import { authority, type GuardedCluster } from '../scenarios/authority.ts'
 import { cluster } from './model.ts'

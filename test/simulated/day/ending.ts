@@ -1,6 +1,6 @@
 /** The faults end. Each device comes to rest, and the ledger is compared with the servers. */
 import { Doc } from 'yjs'
-import type { SessionProblem } from '../../../src/bindings/session/types.ts'
+import type { SessionProblem } from '../../../src/app/session/types.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Peer } from '../../../src/entry/public.ts'
 import { leftUndone, takeOutAgain } from './absence.ts'

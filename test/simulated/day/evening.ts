@@ -2,7 +2,7 @@
  * When the day has come to rest, Ann and Bob sit down at two further devices. The seed chooses
  * their stories, and each has exactly one right end.
  */
-import { isSameData } from '../../../src/support/same-data.ts'
+import { isSameData } from '../../../src/store/support/same-data.ts'
 import {
   counter,
   json,

@@ -1,11 +1,6 @@
 /** The database in which a browser keeps its files, in memory and under virtual time. */
-import {
-  closedError,
-  type News,
-  type OpenDevice,
-  type Row
-} from '../../../src/bindings/files/device.ts'
-import { SendingLock } from '../../../src/bindings/files/sending-lock.ts'
+import { closedError, type News, type OpenDevice, type Row } from '../../../src/app/files/device.ts'
+import { SendingLock } from '../../../src/app/files/sending-lock.ts'
 import type { Page } from './page.ts'
 import { request } from './request.ts'
 

@@ -1,5 +1,5 @@
 /** The servers are still full when the other faults have ended. Each user makes room. */
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { Device, type World } from './device.ts'
 import { draftsOf } from './model.ts'
 import type { Screen } from './screen.ts'

@@ -1,6 +1,6 @@
 /** One page of a device, from loading it to closing it: its tasks, its globals and its peer. */
-import { openFilesOn } from '../../../src/bindings/files/files.ts'
-import type { Openers } from '../../../src/bindings/session/session.ts'
+import { openFilesOn } from '../../../src/app/files/files.ts'
+import type { Openers } from '../../../src/app/session/session.ts'
 import { isStoreError, type Peer, type PeerOptions } from '../../../src/entry/public.ts'
 import type { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import type { Recipient } from '../../../src/simulation/browser/simulated-origin.ts'

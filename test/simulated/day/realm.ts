@@ -4,8 +4,8 @@
  * outside any realm, such as the test runner, keeps the real ones.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { Prng } from '../../../src/core/prng.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
+import type { Clock } from '../../../src/dynamo/ports/clock.ts'
 
 const realms = new AsyncLocalStorage<Realm | undefined>()
 

@@ -1,7 +1,7 @@
 /** What all parts of one day share: virtual time, chance, the counts and the problems found. */
-import { prng, type Prng } from '../../../src/core/prng.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
-import { Trace } from '../../../src/simulation/run/trace.ts'
+import { Trace } from '../../../src/simulation/cluster/trace.ts'
 import { Stage } from '../rules/stage.ts'
 import { inRealm, timersOf, type Realm } from './realm.ts'
 

@@ -1,6 +1,6 @@
 /** The app in one page: what it shows, and what the ledger makes of that. */
 import { Doc } from 'yjs'
-import type { Session, SessionProblem } from '../../../src/bindings/session/types.ts'
+import type { Session, SessionProblem } from '../../../src/app/session/types.ts'
 import { syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
 import type { Live, LiveEntries } from '../../../src/entry/public.ts'
 import { teamsOf, type Teams } from '../../../src/entry/teams.ts'

@@ -4,13 +4,13 @@ import {
   defineAction,
   refuse,
   type ActionDefinitions
-} from '../../../src/bindings/actions/definition.ts'
-import type { ActionServer } from '../../../src/bindings/actions/types.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { endEarlierTickets } from '../../../src/store/operations/earlier-tickets.ts'
-import { markRestored, type RestoredBackup } from '../../../src/support/restore-mark.ts'
-import { pause } from '../../../src/support/surroundings.ts'
+} from '../../../src/app/actions/definition.ts'
+import type { ActionServer } from '../../../src/app/actions/types.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { endEarlierTickets } from '../../../src/store/peer/operations/earlier-tickets.ts'
+import { markRestored, type RestoredBackup } from '../../../src/store/support/restore-mark.ts'
+import { pause } from '../../../src/store/support/surroundings.ts'
 import { limitOf } from '../rules/storage-limit.ts'
 import type { Process } from '../rules/stage.ts'
 import type { Ledger } from './ledger.ts'

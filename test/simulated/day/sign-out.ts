@@ -1,5 +1,5 @@
 /** A user signs out. If she is warned, she cancels or goes on. */
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { signOutOf, type Warning } from './app.ts'
 import type { SignOut, Work } from './ledger.ts'
 import type { Screen } from './screen.ts'

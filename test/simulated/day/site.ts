@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { SessionHandler } from '../../../src/bindings/session/handler.ts'
+import type { SessionHandler } from '../../../src/app/session/handler.ts'
 import { filesHandler, folderStorage, type FilesHandler } from '../../../src/entry/files-server.ts'
 import { isStoreError, type TicketGrant } from '../../../src/entry/public.ts'
 import { serveTeams, type TeamServer } from '../../../src/entry/teams-server.ts'

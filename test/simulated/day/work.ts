@@ -1,5 +1,5 @@
 /** What a user does. To add a kind of work, write its step, and put it into some errands. */
-import { isStoreError } from '../../../src/core/errors.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { fileSteps } from './file-steps.ts'
 import { entriesOf, marked } from './model.ts'
 import { orderSteps } from './orders/steps.ts'

@@ -1,5 +1,5 @@
 /** A simulated browser that shows a shared list, and what a reference model says that it must know. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { counter, text, type Peer } from '../../../src/entry/public.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'

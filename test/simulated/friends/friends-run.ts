@@ -4,7 +4,7 @@
  * In each visit some of them open the page, look, edit, look again, and close their tabs without
  * notice. The model: friends who are online together end up knowing all that any of them knew.
  */
-import { prng, type Prng } from '../../../src/core/prng.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { Friend } from './friend.ts'
 

@@ -1,6 +1,6 @@
 /** `npm run long -- friends --seeds 1..300`: many random histories of a ring of browsers. */
 import { parseArgs } from 'node:util'
-import { Counts } from '../../../src/core/containers/counts.ts'
+import { Counts } from '../../../src/dynamo/core/containers/counts.ts'
 import { outcomesOf } from '../seed-processes.ts'
 import { runFriends } from './friends-run.ts'
 

@@ -1,22 +1,22 @@
 /** Dynamo (SOSP 2007), section 4.4 Data Versioning: one test per claim. */
 import { describe, expect, test } from 'vitest'
-import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import { decodeUtf8, encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { formatDot } from '../../../src/core/versions/dot.ts'
-import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
-import { contextActorsMax } from '../../../src/core/limits.ts'
+import { emptyContext, withDots } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { decodeUtf8, encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
+import type { Actor, PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { contextActorsMax } from '../../../src/dynamo/core/limits.ts'
 import {
   mergeRecords,
   nothingSeen,
   type Seen,
   type WholeRecord
-} from '../../../src/core/versions/record.ts'
-import { compareRecords } from '../../../src/core/versions/order.ts'
-import { toldWhole } from '../../../src/core/versions/record-values.ts'
-import { decodeRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { compareRecords } from '../../../src/dynamo/core/versions/order.ts'
+import { toldWhole } from '../../../src/dynamo/core/versions/record-values.ts'
+import { decodeRow, prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { valuesOf } from '../../../src/simulation/run/client-call.ts'
+import { valuesOf } from '../../../src/simulation/cluster/client-call.ts'
 import { goodNetwork } from '../../../src/simulation/cluster/simulated-network.ts'
 import { ada, aRequest, ben, clusterOf, cyd } from '../../setup/cast.ts'
 

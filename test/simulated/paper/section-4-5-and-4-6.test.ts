@@ -3,8 +3,8 @@
  * Failures: Hinted Handoff: one test per claim.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { waits } from '../../../src/protocol/partition/routing.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { waits } from '../../../src/dynamo/protocol/partition/routing.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, holders, keyOwnedBy } from '../../setup/cast.ts'
 
 describe('4.5 Execution of get () and put () operations', () => {

@@ -1,9 +1,9 @@
 /** Dynamo (SOSP 2007), section 4.9 Adding/Removing Storage Nodes: one test per claim. */
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes/bytes.ts'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { keyOfRow, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { keyOfRow, prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, holders } from '../../setup/cast.ts'

@@ -1,8 +1,8 @@
 /** Dynamo (SOSP 2007), section 6 Experiences & Lessons Learned: one test per claim. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { formatDot } from '../../../src/core/versions/dot.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   backgroundRecordsPerSecondMax,
   backgroundRecordsPerSecondMin,
@@ -10,16 +10,20 @@ import {
   transferHintsMax,
   transferPageRows,
   transferSlicesMax
-} from '../../../src/core/limits.ts'
-import { encodeMember } from '../../../src/core/members/member-record.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { emptyRecord, valueBytes, type StoredRecord } from '../../../src/core/versions/record.ts'
-import { createRing, type RingMember } from '../../../src/core/ring/ring.ts'
-import { membershipMs } from '../../../src/protocol/membership/membership.ts'
-import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
+} from '../../../src/dynamo/core/limits.ts'
+import { encodeMember } from '../../../src/dynamo/core/members/member-record.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import {
+  emptyRecord,
+  valueBytes,
+  type StoredRecord
+} from '../../../src/dynamo/core/versions/record.ts'
+import { createRing, type RingMember } from '../../../src/dynamo/core/ring/ring.ts'
+import { membershipMs } from '../../../src/dynamo/protocol/membership/membership.ts'
+import { partitionOfKey } from '../../../src/dynamo/protocol/partition/routing.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
-import { lastWritten } from '../../../src/support/last-write-wins.ts'
+import { lastWritten } from '../../../src/store/support/last-write-wins.ts'
 import { loadsOf } from '../../bench/ring/measures.ts'
 import { clockwiseWalks, firstOf, strategyOne, strategyThree } from '../../bench/ring/rivals.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, keyOwnedBy } from '../../setup/cast.ts'

@@ -9,7 +9,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'graves-not-consulted',
     breaks: 'owners take a deleted value from the hint of a peer that returns',
-    file: 'protocol/replica/buried-writes.ts',
+    file: 'dynamo/protocol/replica/buried-writes.ts',
     find: 'rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, rest)',
     replace: 'rest === record ? rest : record',
     foundBy: graves
@@ -17,7 +17,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'grave-buries-the-whole-copy',
     breaks: 'an offline write is dropped together with the deleted value beside it',
-    file: 'protocol/replica/buried-writes.ts',
+    file: 'dynamo/protocol/replica/buried-writes.ts',
     find: 'record.siblings.filter(sibling => !isBuried(sibling, graves))',
     replace: '[]',
     foundBy: graves
@@ -25,7 +25,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'buried-retry-written-again',
     breaks: 'a retry of a write that was deleted and reaped brings it back',
-    file: 'protocol/replica/buried-writes.ts',
+    file: 'dynamo/protocol/replica/buried-writes.ts',
     find: '(writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined',
     replace: "request === '' && afterSeries(tombstone, series) !== undefined",
     foundBy: graves
@@ -33,7 +33,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'graves-not-counted-at-start',
     breaks: 'a peer that has restarted does not find its graves',
-    file: 'protocol/replica/graves.ts',
+    file: 'dynamo/protocol/replica/graves.ts',
     find: 'for (const row of rows ?? []) this.#count(row, 1)',
     replace: '',
     foundBy: graves
@@ -41,7 +41,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'forgotten-graves-fetched-again',
     breaks: 'a peer at its bound takes back the graves that it has forgotten',
-    file: 'protocol/replica/graves.ts',
+    file: 'dynamo/protocol/replica/graves.ts',
     find: 'dugMs >= this.#times.forgottenMs',
     replace: 'dugMs >= 0',
     foundBy: graves
@@ -49,7 +49,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'up-without-graves',
     breaks: 'a joining peer is up before it has the graves of its partitions',
-    file: 'protocol/handoff/completion.ts',
+    file: 'dynamo/protocol/handoff/completion.ts',
     find: 'if (graveExchange.owes(peer)) continue',
     replace: 'void graveExchange',
     foundBy: graves
@@ -57,7 +57,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'returns-without-graves',
     breaks: 'a peer that returns serves its copies before the deleted ones are gone',
-    file: 'protocol/absence/rejoin.ts',
+    file: 'dynamo/protocol/absence/rejoin.ts',
     find: 'yield* graveExchange.catchUp()',
     replace: 'void graveExchange',
     foundBy: longAbsence
@@ -65,7 +65,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'forgotten-graves-trusted',
     breaks: 'a peer that returns relies on graves that were forgotten',
-    file: 'protocol/replica/graves.ts',
+    file: 'dynamo/protocol/replica/graves.ts',
     find: 'Math.max(this.#times.beganMs, this.#times.forgottenMs)',
     replace: 'this.#times.beganMs',
     foundBy: longAbsence
@@ -73,7 +73,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'dead-servers-kept',
     breaks: 'a device brings the servers of a lost cluster into the new one',
-    file: 'protocol/membership/recognition.ts',
+    file: 'dynamo/protocol/membership/recognition.ts',
     find: '      this.#forgetMembers()',
     replace: '      if (servers.length < 0) this.#forgetMembers()',
     foundBy: rebuilt
@@ -81,7 +81,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'servers-forgotten-for-a-newcomer',
     breaks: 'a device takes a new server of its own cluster for a rebuilt cluster',
-    file: 'protocol/membership/recognition.ts',
+    file: 'dynamo/protocol/membership/recognition.ts',
     find: '=\n      serving.length === 0 ||\n      servers.some(server => this.parts.membership.view.get(server) !== undefined)',
     replace: '= serving.length === 0 || servers.length === 0',
     foundBy: rebuilt
@@ -90,7 +90,7 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'dead-servers-from-a-device',
     breaks:
       'a device of the new cluster learns the lost servers again from one that has not met the new ones',
-    file: 'protocol/membership/recognition.ts',
+    file: 'dynamo/protocol/membership/recognition.ts',
     find: 'this.#mayTake(from, message.records)',
     replace: 'this.#mayTake(from, [])',
     foundBy: rebuilt
@@ -98,7 +98,7 @@ export const absenceBugs: readonly PlantedBug[] = [
   {
     name: 'revocations-not-restored',
     breaks: 'a rebuilt cluster lets revoked peers in',
-    file: 'protocol/access/operator.ts',
+    file: 'dynamo/protocol/access/operator.ts',
     find: 'this.#revocations.list.take(valid, written)',
     replace: 'this.#revocations.list.take(valid.slice(0, 0), written)',
     foundBy: rebuilt

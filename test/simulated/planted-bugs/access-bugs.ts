@@ -10,7 +10,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'takeover-replaces-ticket',
     breaks: "another user's tab replaces the ticket just after it has taken the lead",
-    file: 'store/access/ticket-holder.ts',
+    file: 'store/engine/access/ticket-holder.ts',
     find: 'if (mayKeep) this.#pauseMs = 0',
     replace: 'if (mayKeep) this.#pauseMs = 500',
     foundBy: 'simulated/scenarios/tab-tickets.test.ts'
@@ -18,7 +18,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'room-grant-covers-keys',
     breaks: 'a grant for a room stores data',
-    file: 'core/members/grants.ts',
+    file: 'dynamo/core/members/grants.ts',
     find: 'key)].filter(\n    grant => !isForRooms(grant)\n  )',
     replace: 'key)]',
     foundBy: scope
@@ -26,7 +26,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'room-grant-opens-longer-names',
     breaks: 'a grant for a room opens other rooms',
-    file: 'core/members/room-grants.ts',
+    file: 'dynamo/core/members/room-grants.ts',
     find: 'opens(grant) &&',
     replace: '(opens(grant) || key.length > 0) &&',
     foundBy: scope
@@ -34,7 +34,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'exact-grant-is-a-prefix',
     breaks: 'an exact grant covers the keys below its own',
-    file: 'core/members/grants.ts',
+    file: 'dynamo/core/members/grants.ts',
     find: 'grant.exact ? byKey : byPrefix',
     replace: 'byPrefix',
     foundBy: scope
@@ -42,7 +42,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'room-grant-writes-its-key',
     breaks: 'a client with a grant for a room stores values under the key of that room',
-    file: 'protocol/access/client-requests.ts',
+    file: 'dynamo/protocol/access/client-requests.ts',
     find: "grantsKey(grants, 'write', request.key)",
     replace:
       "grantsKey(grants, 'write', request.key) || grantsRoom(grants, 'write', request.key.subarray(10))",
@@ -51,7 +51,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'cutoff-not-checked-in-hello',
     breaks: 'a device is let in with a ticket that was ended',
-    file: 'protocol/access/gate.ts',
+    file: 'dynamo/protocol/access/gate.ts',
     find: '(this.parts.cutoffs.ends(peer, terms))\n     ',
     replace: '(terms.issuedMs < 0)',
     foundBy: cutoffs
@@ -59,7 +59,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'cutoff-not-checked-in-renewal',
     breaks: 'a device gets a lost grant back by showing its earlier ticket',
-    file: 'protocol/access/gate.ts',
+    file: 'dynamo/protocol/access/gate.ts',
     find: 'if (this.parts.cutoffs.ends(peer, terms)) return\n',
     replace: '\n',
     foundBy: cutoffs
@@ -67,7 +67,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'cutoff-spares-open-connections',
     breaks: 'a device keeps a lost grant for as long as it stays connected',
-    file: 'protocol/access/cutoffs.ts',
+    file: 'dynamo/protocol/access/cutoffs.ts',
     find: 'isBehind() && gate.disconnect(peer)',
     replace: 'isBehind()',
     foundBy: cutoffs
@@ -75,7 +75,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'cutoffs-not-loaded',
     breaks: 'a restart gives a lost grant back',
-    file: 'protocol/access/cutoffs.ts',
+    file: 'dynamo/protocol/access/cutoffs.ts',
     find: 'options.cutoffRows ?? []',
     replace: '[]',
     foundBy: cutoffs
@@ -83,7 +83,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'cutoff-ends-members',
     breaks: 'a visitor who names the id of a server has that server locked out',
-    file: 'protocol/access/cutoffs.ts',
+    file: 'dynamo/protocol/access/cutoffs.ts',
     find: "role === 'client' && issuedMs",
     replace: 'issuedMs',
     foundBy: cutoffs
@@ -91,7 +91,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'watches-outlive-their-grant',
     breaks: 'a list stays on the screen, without an error, after its grant was taken back',
-    file: 'store/service/start.ts',
+    file: 'store/peer/service/start.ts',
     find: '(readsLess)',
     replace: '(readsLess && ticket.length === 0)',
     foundBy: cutoffs
@@ -99,7 +99,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'gateway-counts-no-quota',
     breaks: 'a client past its quota fills the links between servers',
-    file: 'store/engine/forwarding/gateway.ts',
+    file: 'store/engine/driver/forwarding/gateway.ts',
     find: 'if (!this.#isWithinQuota(client, envelope)) return\n',
     replace: '\n',
     foundBy: quotas
@@ -107,7 +107,7 @@ export const accessBugs: readonly PlantedBug[] = [
   {
     name: 'list-forgets-open-writes',
     breaks: 'puts that arrive together overfill a list',
-    file: 'protocol/feed/list-sizes.ts',
+    file: 'dynamo/protocol/feed/list-sizes.ts',
     find: 'tally.itemsWithValue + coming.size >= itemsMax',
     replace: 'tally.itemsWithValue >= itemsMax',
     foundBy: quotas

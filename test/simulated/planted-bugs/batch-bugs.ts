@@ -3,10 +3,10 @@ import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/scenarios/batches.test.ts'
 const tableTest = 'unit/bindings/tanstack.test.ts'
-const outbox = 'store/outbox/outbox.ts'
-const failedWrites = 'store/outbox/failed-writes.ts'
-const sender = 'store/outbox/sender.ts'
-const sendOrder = 'store/outbox/send-order.ts'
+const outbox = 'store/sync/outbox/outbox.ts'
+const failedWrites = 'store/sync/outbox/failed-writes.ts'
+const sender = 'store/sync/outbox/sender.ts'
+const sendOrder = 'store/sync/outbox/send-order.ts'
 
 export const batchBugs: readonly PlantedBug[] = [
   {
@@ -47,7 +47,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'large-batch-is-split',
     breaks: 'a batch of many rows takes several commits',
-    file: 'store/outbox/outbox-rows.ts',
+    file: 'store/sync/outbox/outbox-rows.ts',
     find: '(this.#groups.get(entry.number) ?? [entry])',
     replace: '[entry]',
     foundBy
@@ -63,7 +63,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'place-lost-at-reload',
     breaks: 'after a reload, an order overtakes its lines',
-    file: 'store/outbox/entry-row.ts',
+    file: 'store/sync/outbox/entry-row.ts',
     find: '= [row.stampOrPlace, row',
     replace: '= [0, row',
     foundBy
@@ -71,7 +71,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'coordinator-ignores-turns',
     breaks: 'a write of a backlog is made although the one before it has not arrived',
-    file: 'protocol/requests/put-turns.ts',
+    file: 'dynamo/protocol/requests/put-turns.ts',
     find: 'put.after.map(',
     replace: 'put.after.slice(0, 0).map(',
     devices: true,
@@ -80,7 +80,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'two-lists-go-in-single-file',
     breaks: 'a backlog that alternates between two lists takes a round trip for each write',
-    file: 'store/engine/protocol.ts',
+    file: 'store/engine/driver/protocol.ts',
     find: 'with(owner) >= turnsSince',
     replace: 'with(owner) >= turnsSince + 1',
     foundBy: 'simulated/scenarios/backlog-order.test.ts'
@@ -120,7 +120,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'batch-takes-large-value',
     breaks: 'a batch is stored although one of its values is too large',
-    file: 'store/collections/batch.ts',
+    file: 'store/peer/collections/batch.ts',
     find: 'mustFit(bytes)',
     replace: 'mustFit(0)',
     foundBy
@@ -128,7 +128,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'batch-has-no-bound',
     breaks: 'a batch takes any number of writes',
-    file: 'store/collections/batch.ts',
+    file: 'store/peer/collections/batch.ts',
     find: 'this.#steps > batchWritesMax',
     replace: 'this.#steps < 0',
     foundBy
@@ -161,7 +161,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'table-queues-in-memory',
     breaks: 'a transaction waits in memory for the one before it',
-    file: 'bindings/tanstack/options.ts',
+    file: 'integrations/tanstack/options.ts',
     find: 'const writing = write()',
     replace:
       'const writing = earlier.length > 0 ? Promise.allSettled(earlier).then(write) : write()',
@@ -170,7 +170,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'typing-holds-table-still',
     breaks: 'a table shows no changes of others while its user types',
-    file: 'bindings/tanstack/options.ts',
+    file: 'integrations/tanstack/options.ts',
     find: "earlier.length > 0 ? 'saved here'",
     replace: "earlier.length < 0 ? 'saved here'",
     foundBy: tableTest
@@ -178,7 +178,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'bad-row-drops-the-others',
     breaks: 'one bad row of an import loses all others, unlike in 0.2.0',
-    file: 'bindings/tanstack/writes.ts',
+    file: 'integrations/tanstack/writes.ts',
     find: 'isUnwritten && some.length > 1',
     replace: 'isUnwritten && some.length < 0',
     foundBy: tableTest
@@ -186,7 +186,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'failed-move-deletes-row',
     breaks: 'a row is deleted although its insert into another table has failed',
-    file: 'bindings/tanstack/writes.ts',
+    file: 'integrations/tanstack/writes.ts',
     find: 'if (errors.length === 0)\n',
     replace: 'if (errors.length >= 0)\n',
     foundBy: tableTest
@@ -194,7 +194,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'saved-here-waits-for-owners',
     breaks: "a write with until: 'saved here' waits on a silent link",
-    file: 'store/outbox/callers.ts',
+    file: 'store/sync/outbox/callers.ts',
     find: "options.until === 'saved here' ? 0",
     replace: "options.until === 'saved here' ? 1000",
     foundBy: 'simulated/scenarios/saved-here.test.ts'

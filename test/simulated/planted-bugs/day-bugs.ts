@@ -13,7 +13,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'action-waits-for-no-part',
     breaks: 'an action runs before its photo is there',
-    file: 'store/device/tab-parts.ts',
+    file: 'store/sync/device/tab-parts.ts',
     find: 'async part => part.sent?.(signal)',
     replace: 'async part => part.kind',
     day: true,
@@ -22,7 +22,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'session-state-without-files',
     breaks: 'a page says "on the server" while only the device has a photo',
-    file: 'bindings/session/all-work.ts',
+    file: 'app/session/all-work.ts',
     find: '...parts.map(({ work }) => work.snapshot().state)',
     replace:
       "...parts.filter(({ kind }) => kind !== 'file').map(({ work }) => work.snapshot().state)",
@@ -32,7 +32,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'sign-out-deletes-before-it-counts',
     breaks: 'a cancelled sign-out has deleted the files',
-    file: 'store/device/forget.ts',
+    file: 'store/sync/device/forget.ts',
     find: '  parts.verify()',
     replace: '  await parts.erase(false).catch(() => parts.verify())',
     day: true,
@@ -41,7 +41,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'typing-waits-for-the-connection',
     breaks: 'letters that are typed just after a start are lost',
-    file: 'store/collections/editor.ts',
+    file: 'store/peer/collections/editor.ts',
     find: 'shown.isOnScreen && !this.#isOverdue(shown)',
     replace: 'shown.isOnScreen && this.#isOverdue(shown)',
     day: true,
@@ -50,7 +50,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'equal-count-is-taken-for-a-move',
     breaks: 'two new counts become one, because another list has the same count',
-    file: 'store/collections/data-types/known-counts.ts',
+    file: 'store/crdt/known-counts.ts',
     find: '(isReturning ? read : undefined)',
     replace: '(isReturning || true ? read : undefined)',
     day: true,
@@ -59,7 +59,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'early-update-is-never-remade',
     breaks: 'an update at a start brings back an entry that was deleted yesterday',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: '!isUnknown && format.overwrites',
     replace: 'isUnknown && format.overwrites',
     day: true,
@@ -68,7 +68,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'delete-amends-nothing',
     breaks: 'an old page that puts a card before it deletes it drops its due date',
-    file: 'store/collections/data-types/unknown-fields.ts',
+    file: 'store/crdt/unknown-fields.ts',
     find: 'for (const target of targets)',
     replace: 'for (const target of targets.slice(0, 0))',
     day: true,
@@ -77,7 +77,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'frozen-tab-keeps-the-sending-lock',
     breaks: 'a tab that is frozen during an upload holds up the files of all tabs',
-    file: 'bindings/files/sending-lock.ts',
+    file: 'app/files/sending-lock.ts',
     find: 'this.#unanswered >= unansweredMax',
     replace: 'this.#unanswered >= unansweredMax * 1000',
     day: true,
@@ -86,7 +86,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'ticket-needs-a-write',
     breaks: 'nobody can log in to a full server',
-    file: 'bindings/session/ticketed-devices.ts',
+    file: 'app/session/ticketed-devices.ts',
     find: "error.code === 'ERR_CLOSED'",
     replace: "error.code !== 'ERR_CLOSED'",
     day: true,
@@ -95,7 +95,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'tombstone-has-no-reserve',
     breaks: 'a full server refuses the delete of a small value',
-    file: 'store/disk/reserve-use.ts',
+    file: 'store/engine/disk/reserve-use.ts',
     find: 'if (has(tombstone)) return shares.delete',
     replace: 'if (has(tombstone)) return 0',
     day: true,
@@ -104,7 +104,7 @@ export const dayBugs: readonly PlantedBug[] = [
   {
     name: 'waiting-action-is-in-no-state',
     breaks: 'a peer says "on the server" while an action waits in its outbox',
-    file: 'store/outbox/sync-state.ts',
+    file: 'store/sync/outbox/sync-state.ts',
     find: 'return entries.at[stage].entries.values()',
     replace: 'return [...entries.at[stage].entries.values()].filter(each => !each.isOfInbox)',
     day: true,

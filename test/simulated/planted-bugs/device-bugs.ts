@@ -6,14 +6,14 @@
 import { lineOf, type PlantedBug } from './planted-bug.ts'
 import { viewBugs } from './view-bugs.ts'
 
-const editor = 'store/collections/editor.ts'
-const openCalls = 'store/tabs/open-calls.ts'
+const editor = 'store/peer/collections/editor.ts'
+const openCalls = 'store/peer/tabs/open-calls.ts'
 
 const ofDevices: readonly PlantedBug[] = [
   {
     name: 'window-with-a-hole',
     breaks: 'a window calls whatever the disk has of its range whole',
-    file: 'store/watch/range-window.ts',
+    file: 'store/sync/watch/range-window.ts',
     find: 'isCovered(watched.complete, visibleSpan) ||',
     replace: 'isCovered(watched.loaded, visibleSpan) ||',
     check: 'HOLE'
@@ -21,7 +21,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'unread-item-is-absent',
     breaks: 'offline, an item counts as absent because another part of its list was read',
-    file: 'store/local/kept-copies.ts',
+    file: 'store/sync/local/kept-copies.ts',
     find: '.some(span => isIn(span, toMapKey(key)))',
     replace: '.some(span => isIn(span, span.from))',
     check: 'ABSENT'
@@ -29,7 +29,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'offline-list-is-evicted',
     breaks: 'an offline list is no safer than any watched list',
-    file: 'store/watch/offline-lists.ts',
+    file: 'store/sync/watch/offline-lists.ts',
     find: '?.isFollowed === true',
     replace: '?.isFollowed === false',
     check: 'EVICTED'
@@ -43,7 +43,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'counter-adds-its-total',
     breaks: 'an edit of a counter counts the additions of others again',
-    file: 'store/collections/data-types/data-types.ts',
+    file: 'store/crdt/data-types.ts',
     find: 'value - sumOf(others)',
     replace: 'value',
     check: 'INVENTED'
@@ -51,7 +51,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'forced-delete-covers-nothing',
     breaks: 'a deleted entry is back when its call has ended',
-    file: 'store/requests/write.ts',
+    file: 'store/sync/requests/write.ts',
     find: 'covered = request.force && !',
     replace: 'covered = !request.force && !',
     check: 'UNDELETED'
@@ -75,7 +75,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'unsent-write-is-not-shown',
     breaks: 'an edit leaves the screen when its call ends, until a server has it',
-    file: 'store/outbox/entries.ts',
+    file: 'store/sync/outbox/entries.ts',
     find: "return entry.stage !== 'refused'",
     replace: "return entry.stage === 'held'",
     check: 'BACKWARDS'
@@ -83,7 +83,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-nothing',
     breaks: 'an edit does not see the value on the screen',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'make(shown.siblings',
     replace: 'make([]',
     check: 'OLD-BASE'
@@ -108,7 +108,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'named-expiry-cuts-merged-value',
     breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'others : unseenIn(others, made.base)',
     replace: 'others : unseenIn(others, others)',
     foundBy: 'simulated/scenarios/merged-expiries.test.ts'
@@ -116,7 +116,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'expired-offer-is-edited',
     breaks: 'an update of a page that is being left is made to a value that has expired',
-    file: 'store/tabs/carried-updates.ts',
+    file: 'store/peer/tabs/carried-updates.ts',
     find: 'keptExpiryMs(offer?.siblings ?? []) || Infinity',
     replace: 'keptExpiryMs(offer?.siblings ?? []) + Infinity',
     foundBy: 'simulated/scenarios/leaving-page.test.ts'
@@ -124,7 +124,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'offer-hides-newer-value',
     breaks: 'an update of a page that is being left takes a newer value off the screen',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'unseenIn(beside, base)',
     replace: 'unseenIn(beside, beside)',
     foundBy: 'simulated/scenarios/leaving-page.test.ts'
@@ -132,7 +132,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'reader-stays-with-browser',
     breaks: 'a reader follows a stale browser although the server is back',
-    file: 'protocol/feed/follower.ts',
+    file: 'dynamo/protocol/feed/follower.ts',
     find: 'connectedServers > servers',
     replace: 'connectedServers < servers',
     foundBy: 'simulated/scenarios/stale-replicas.test.ts'
@@ -140,7 +140,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'own-replica-is-current',
     breaks: 'a browser that comes back calls its stale replica current',
-    file: 'protocol/partition/routing.ts',
+    file: 'dynamo/protocol/partition/routing.ts',
     find: '!routing.isDurable(self) && routing',
     replace: 'routing.isDurable(self) && routing',
     foundBy: 'simulated/scenarios/stale-replicas.test.ts'
@@ -148,7 +148,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'one-number-for-each-tab',
     breaks: 'a call that the leader has passed over is lost behind a later call for another key',
-    file: 'store/outbox/taken-calls.ts',
+    file: 'store/sync/outbox/taken-calls.ts',
     find: 'equalBytes(overwritten, key)',
     replace: 'equalBytes(overwritten, overwritten)',
     foundBy: 'simulated/scenarios/repeated-calls.test.ts'
@@ -157,7 +157,7 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'one-number-for-each-key',
     breaks:
       'an update that the leader has passed over is lost behind a put that does not replace it',
-    file: 'store/outbox/taken-calls.ts',
+    file: 'store/sync/outbox/taken-calls.ts',
     find: 'if (call.overwrites) mark',
     replace: 'if (key !== undefined) mark',
     foundBy: 'simulated/scenarios/repeated-calls.test.ts'
@@ -165,7 +165,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'batch-lands-after-its-delete',
     breaks: 'a repeated batch brings back an entry that its tab has deleted since',
-    file: 'store/requests/batch.ts',
+    file: 'store/sync/requests/batch.ts',
     find: 'leftOut.size > 0',
     replace: 'leftOut.size < 0',
     foundBy: 'simulated/scenarios/repeated-calls.test.ts'
@@ -173,7 +173,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'clear-is-repeated',
     breaks: 'a tab that wakes clears a list a second time',
-    file: 'store/service/clear.ts',
+    file: 'store/peer/service/clear.ts',
     find: '!== undefined) throw interrupted()',
     replace: '=== null) throw interrupted()',
     foundBy: 'simulated/scenarios/repeated-calls.test.ts'
@@ -181,7 +181,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'failed-write-keeps-its-mark',
     breaks: 'a repeated call resolves although its write has failed',
-    file: 'store/outbox/failed-writes.ts',
+    file: 'store/sync/outbox/failed-writes.ts',
     find: "row !== 'stored'))",
     replace: "row === 'stored'))",
     foundBy: 'simulated/scenarios/repeated-calls.test.ts'
@@ -223,7 +223,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'lock-is-never-stolen',
     breaks: 'all tabs wait while the leader hangs',
-    file: 'store/tabs/election.ts',
+    file: 'store/peer/tabs/election.ts',
     find: 'void this.#steal()',
     replace: 'void 0',
     check: 'STUCK'
@@ -231,7 +231,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'follower-says-on-the-server',
     breaks: 'a follower says "on the server" as soon as its own calls have ended',
-    file: 'store/tabs/followed-sync.ts',
+    file: 'store/peer/tabs/followed-sync.ts',
     find: 'told?.states.get(name) ?? told?.rest',
     replace: "told && 'on the server'",
     check: 'UNSENT'
@@ -239,7 +239,7 @@ const ofTabs: readonly PlantedBug[] = [
   {
     name: 'repeated-update-has-no-value',
     breaks: 'the next leader gets an update without its value, and the edit is lost',
-    file: 'store/tabs/carried-updates.ts',
+    file: 'store/peer/tabs/carried-updates.ts',
     find: '??= decide(round)',
     replace:
       '??= decide(round)).then(write => (asked.call.isRepeated ? { ...write, value: undefined } : write)',

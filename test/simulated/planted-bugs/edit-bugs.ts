@@ -8,7 +8,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-kept-screen',
     breaks: 'an edit just after a start misses an entry that others have added meanwhile',
-    file: 'store/collections/editor.ts',
+    file: 'store/peer/collections/editor.ts',
     find: 'shown.isKnown && shown.isEditable &&',
     replace: 'shown.isKnown &&',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
@@ -16,7 +16,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'typing-waits-for-a-put',
     breaks: 'letters are lost that are typed into an entry whose put still waits',
-    file: 'store/collections/editor.ts',
+    file: 'store/peer/collections/editor.ts',
     find: 'if (isBuiltOn) this.#edits',
     replace: 'if (false) this.#edits',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
@@ -24,7 +24,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'undo-counts-anew',
     breaks: 'a counter that is put back counts twice beside a concurrent edit',
-    file: 'store/collections/data-types/known-counts.ts',
+    file: 'store/crdt/known-counts.ts',
     find: "name === '#' && old === undefined",
     replace: 'false',
     foundBy: 'simulated/scenarios/undo.test.ts'
@@ -32,7 +32,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'upgrade-stored-from-kept',
     breaks: 'an offline migration brings a deleted entry back',
-    file: 'store/collections/formats.ts',
+    file: 'store/peer/collections/formats.ts',
     find: '(isKept || held.version >= version)',
     replace: '((isKept && false) || held.version >= version)',
     foundBy: 'simulated/scenarios/tidying.test.ts'
@@ -40,7 +40,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'repetition-takes-first-dot',
     breaks: 'an edit on top of a repeated update replaces a first attempt that it has not seen',
-    file: 'store/outbox/acknowledgements.ts',
+    file: 'store/sync/outbox/acknowledgements.ts',
     find: 'isRepetition && entry.isUpdate',
     replace: 'false',
     foundBy: requestIds
@@ -48,7 +48,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'unseen.length ===',
     replace: 'unseen.length >=',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
@@ -56,7 +56,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-outlives-its-base',
     breaks: 'an edit that has failed counts as a part of the next',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'if (edit.failure !== undefined) throw edit.failure',
     replace: '',
     foundBy: 'nodejs/store/live.test.ts'
@@ -64,7 +64,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-leaves-at-its-answer',
     breaks: 'a deleted entry comes back until the mirror has the delete',
-    file: 'store/mirror/edits.ts',
+    file: 'store/peer/mirror/edits.ts',
     find: 'if (behind.length > 0) await',
     replace: 'if (behind.length < 0) await',
     foundBy: 'unit/store/mirror/mirrors.test.ts'
@@ -72,7 +72,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'shown-write-waits-behind',
     breaks: 'a write that is on the screen stays off the disk while an earlier edit waits',
-    file: 'store/requests/edit-basis.ts',
+    file: 'store/sync/requests/edit-basis.ts',
     find: 'this.#waits.get(name)?.()',
     replace: 'this.#waits.has(name)',
     foundBy: 'simulated/scenarios/waiting-edits.test.ts'
@@ -80,7 +80,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'put-beside-its-draft',
     breaks: 'a put counts twice where a restored device brings its draft back',
-    file: 'store/requests/update.ts',
+    file: 'store/sync/requests/update.ts',
     find: 'draft.onTopOf(reading.record)',
     replace: 'reading.record',
     foundBy: 'simulated/scenarios/restored-drafts.test.ts'
@@ -88,7 +88,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'retired-beside-refused',
     breaks: 'a refused edit is lost if it is retried after many starts',
-    file: 'store/service/direct-link.ts',
+    file: 'store/peer/service/direct-link.ts',
     find: 'entries.at.refused.size > 0',
     replace: 'entries.at.refused.size < 0',
     foundBy: 'simulated/scenarios/refused-writes.test.ts'
@@ -96,7 +96,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'repeats-add-up',
     breaks: 'an update that a restored device repeats counts twice',
-    file: 'store/collections/data-types/attempts.ts',
+    file: 'store/crdt/attempts.ts',
     find: 'group.length > 1',
     replace: 'group.length > 99',
     devices: true
@@ -104,7 +104,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'repeat-made-to-its-attempt',
     breaks: 'an update is made again to a value that has it',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: '&& format.contains(siblings, name))',
     replace: '&& format.contains([], name))',
     foundBy: requestIds
@@ -112,7 +112,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'dropped-note-leaves-nothing',
     breaks: 'a worker that runs its jobs again counts the earlier ones twice',
-    file: 'store/collections/data-types/attempts.ts',
+    file: 'store/crdt/attempts.ts',
     find: 'withFingerprints(after.root, dropped)',
     replace: 'withFingerprints(after.root, new Map([...dropped].slice(1)))',
     foundBy: requestIds
@@ -120,7 +120,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'first-attempt-without-request',
     breaks: 'an update counts twice if its id comes from the error of its first attempt',
-    file: 'store/collections/data-types/attempts.ts',
+    file: 'store/crdt/attempts.ts',
     find: "request === '' || !notes.some(lacksRequest)",
     replace: "request !== '' || !notes.some(lacksRequest)",
     foundBy: requestIds
@@ -128,7 +128,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'attempt-in-doubt-forgotten',
     breaks: 'the next edit drops the note of one that may yet be repeated',
-    file: 'store/collections/data-types/actors.ts',
+    file: 'store/crdt/actors.ts',
     find: 'this.#succeeded.get(actor + counter) === true',
     replace: 'this.#succeeded.get(actor + counter) !== undefined || counter > 0',
     foundBy: requestIds
@@ -136,7 +136,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'removed-attempt-stands',
     breaks: 'an attempt is undone for one that has gone with its key',
-    file: 'store/collections/data-types/attempts.ts',
+    file: 'store/crdt/attempts.ts',
     find: 'isCounted(addition) || isSummed(undoing(addition))',
     replace: 'isCounted(addition) || !isSummed(undoing(addition))',
     foundBy: attempts
@@ -144,7 +144,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'undoing-in-every-snapshot',
     breaks: 'the count that undoes an attempt stays when the other attempt is removed',
-    file: 'store/collections/data-types/attempts.ts',
+    file: 'store/crdt/attempts.ts',
     find: "child.children.has('?') ?",
     replace: "child.children.has('??') ?",
     foundBy: attempts

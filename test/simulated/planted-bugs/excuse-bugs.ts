@@ -16,13 +16,13 @@ const leavesScreen = 'an action leaves the screen'
 const cuts = ['partition-halves', 'partition-one'] as const
 
 const oneIsMajority = {
-  file: 'bindings/agree/paxos.ts',
+  file: 'app/agree/paxos.ts',
   find: 'Math.floor(peer.ring().replicas / 2) + 1',
   replace: 'Math.floor(peer.ring().replicas / 2)'
 }
 
 const feedIsNotKept = {
-  file: 'store/watch/list-follower.ts',
+  file: 'store/sync/watch/list-follower.ts',
   find: 'confirmed.siblings.length > 0 || view.kept.has(key)',
   replace: 'confirmed.siblings.length < 0'
 }
@@ -32,7 +32,7 @@ const ofRing: readonly PlantedBug[] = [
     beside: ringExcuses.handedOver,
     name: 'read-delete-is-not-kept',
     breaks: 'a peer that is cut off does not know any deleted key that it has read',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'else this.kept.keep(key, record)',
     replace: 'else if (hasValue(record)) this.kept.keep(key, record)',
     faults: cuts,
@@ -42,7 +42,7 @@ const ofRing: readonly PlantedBug[] = [
     beside: ringExcuses.unacknowledged,
     name: 'watch-believes-lagging-owner',
     breaks: 'a watch takes back what an owner lacks, although it was acknowledged',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'const order = compareRecords(item.record, record)',
     replace: "const order = key.length > 0 ? 'older' : compareRecords(item.record, record)",
     check: takenBack
@@ -51,7 +51,7 @@ const ofRing: readonly PlantedBug[] = [
     beside: ringExcuses.misdated,
     name: 'right-clock-dates-wrongly',
     breaks: 'a watch takes its copy for old, although no clock is wrong',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return (isRecent && learnedMs < 0) || protocol.hasHint(key)',
     faults: ['crash', 'disk-rollback', 'partition-halves'],
@@ -61,7 +61,7 @@ const ofRing: readonly PlantedBug[] = [
     beside: ringExcuses.evicted,
     name: 'cut-off-counts-as-evicted',
     breaks: 'a watch takes back a write as soon as an owner is cut off',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'const order = compareRecords(item.record, record)',
     replace:
       "const { protocol } = this.#parts.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
@@ -98,7 +98,7 @@ const ofDevices: readonly PlantedBug[] = [
     beside: excuses.lostHeir,
     name: 'spare-copy-needs-no-heir',
     breaks: 'a device gives up the spare copy of a write that nobody has replaced',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'if (record.siblings.some(({ request }) => request === entry.request)) {',
     replace: 'if (wasRepetition && record.siblings.some(each => each.request === entry.request)) {',
     faults: ['disk-rollback', 'device-lost'],
@@ -108,7 +108,7 @@ const ofDevices: readonly PlantedBug[] = [
     beside: excuses.lostSource,
     name: 'lost-browser-blocks-reads',
     breaks: 'a new owner waits for a browser that has gone, although a server has handed over',
-    file: 'protocol/handoff/gaps.ts',
+    file: 'dynamo/protocol/handoff/gaps.ts',
     find: 'given === undefined || routing.isReachable(peer) || !isSpare(peer)',
     replace: 'given !== null || routing.isReachable(peer) || !isSpare(peer)',
     faults: ['device-lost', 'join', 'leave'],
@@ -143,7 +143,7 @@ const ofTabs: readonly PlantedBug[] = [
     beside: excuses.blindPut,
     name: 'put-leaves-a-conflict',
     breaks: 'the value that any put has hidden comes back beside it',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
     replace: 'leavingOut(plan.seen, this.#parts.change.isPut ? siblings : stale)',
     check: 'UNDELETED'
@@ -152,7 +152,7 @@ const ofTabs: readonly PlantedBug[] = [
     beside: excuses.failedRepeat,
     name: 'failed-edit-takes-its-entry',
     breaks: "any edit that fails takes other users' edits off the screen with it",
-    file: 'store/mirror/edits.ts',
+    file: 'store/peer/mirror/edits.ts',
     find: 'const failed = new Set<PendingEdit | undefined>([edit])',
     replace:
       'const failed = new Set<PendingEdit | undefined>([edit]); for (const [mirror, name] of this.#mirrorsOf(edit.key)) mirror.items.set(name, undefined)',
@@ -189,7 +189,7 @@ const ofRules: readonly PlantedBug[] = [
     name: 'list-goes-with-its-owner',
     breaks:
       'a list takes back the effect of an action as soon as it loses the owner that it follows',
-    file: 'store/watch/list-follower.ts',
+    file: 'store/sync/watch/list-follower.ts',
     find: 'this.#session?.ended.abort()',
     replace:
       'this.#session?.ended.abort(); for (const { key } of this.watched.items.all.values()) this.watched.items.replace(key, emptyRecord)',

@@ -8,7 +8,7 @@ export const friendsBugs: readonly PlantedBug[] = [
   {
     name: 'friends-do-not-catch-up',
     breaks: 'friends who meet for a few seconds exchange nothing',
-    file: 'protocol/roles/member-peer.ts',
+    file: 'dynamo/protocol/roles/member-peer.ts',
     find: 'isFullReplica(this) || this.lineage.isLacking',
     replace: 'this.lineage.isLacking',
     foundBy: friends
@@ -16,7 +16,7 @@ export const friendsBugs: readonly PlantedBug[] = [
   {
     name: 'reload-forgets-unshared-writes',
     breaks: 'after a reload, an edit that nobody else has is called shared',
-    file: 'protocol/serverless/unshared-writes.ts',
+    file: 'dynamo/protocol/serverless/unshared-writes.ts',
     find: 'this.missed = Number(wasDirty)',
     replace: 'this.missed = 0',
     foundBy: 'simulated/friends/full-replication.test.ts'
@@ -24,7 +24,7 @@ export const friendsBugs: readonly PlantedBug[] = [
   {
     name: 'orphan-passes-for-received',
     breaks: 'an owner that never received a partition vouches for it to the next',
-    file: 'protocol/serverless/lineage.ts',
+    file: 'dynamo/protocol/serverless/lineage.ts',
     find: 'partition => unreceived.has(partition) || ',
     replace: 'partition => ',
     foundBy: defaults
@@ -32,7 +32,7 @@ export const friendsBugs: readonly PlantedBug[] = [
   {
     name: 'last-copy-is-dropped',
     breaks: 'a reader believes the empty owners, and drops its cached copy',
-    file: 'store/requests/reads.ts',
+    file: 'store/sync/requests/reads.ts',
     find: 'return this.#restore?.(key, cached) ?? cached',
     replace: 'return hinted',
     foundBy: defaults

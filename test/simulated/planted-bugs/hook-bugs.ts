@@ -5,7 +5,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'note-only-in-memory',
     breaks: 'a crash or a lost machine parts a write from its note',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: '({ batch }) => batch)',
     replace: '({ batch }) => batch.slice(0, 0))',
     check: 'NO-LINE'
@@ -13,7 +13,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'note-deleted-before-its-call',
     breaks: 'a hook that fails or crashes is not called again',
-    file: 'bindings/jobs/worker.ts',
+    file: 'app/jobs/worker.ts',
     find: 'await this.#changes.callHook(',
     replace: 'await this.#finish(item, read); await this.#changes.callHook(',
     check: 'NO-CALL'
@@ -21,7 +21,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'hook-takes-the-latest-change',
     breaks: 'the changes of one entry reach its hook out of order',
-    file: 'bindings/jobs/worker.ts',
+    file: 'app/jobs/worker.ts',
     find: 'const item = firstOf(lane.items)',
     replace: "const item = [...lane.items].at(-1) ?? ''",
     check: 'CALL-OVERTAKEN'

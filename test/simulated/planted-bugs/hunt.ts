@@ -56,7 +56,7 @@ async function problemsOf(seed: number): Promise<readonly string[]> {
       }
       return (await runRules(seed, given)).problems
     }
-    const { simulate } = (await load('src/simulation/run/simulate.ts')) as { simulate: Simulate }
+    const { simulate } = (await load('src/simulation/simulate.ts')) as { simulate: Simulate }
     return (
       await simulate({
         seed,

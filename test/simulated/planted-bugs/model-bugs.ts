@@ -5,7 +5,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'restated-field-is-no-change',
     breaks: "a limited role dates a closed field later, and undoes another's offline edit of it",
-    file: 'bindings/model/judge.ts',
+    file: 'app/model/judge.ts',
     find: 'statedFields(write.peerId).find(isClosed)',
     replace: 'statedFields(write.peerId).slice(0, 0).find(isClosed)',
     check: 'LET-IN'
@@ -13,7 +13,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'lagging-server-judges-alone',
     breaks: "a server that lags takes the edits of others for the writer's, and refuses her",
-    file: 'protocol/requests/checked-puts.ts',
+    file: 'dynamo/protocol/requests/checked-puts.ts',
     find: 'serving === next && owners.length === 1 && owners[0] === routing.self',
     replace: 'serving === next',
     check: 'TURNED-AWAY'
@@ -21,7 +21,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'upgrade-counts-against-the-role',
     breaks: "an old tab's edit is refused for the field that upgrade fills in",
-    file: 'bindings/model/judge.ts',
+    file: 'app/model/judge.ts',
     find: "changed.length === 0 ? undefined : effect.original('after')",
     replace: "changed.length >= 0 ? undefined : effect.original('after')",
     check: 'TURNED-AWAY'
@@ -29,7 +29,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'limited-role-inherits-the-spare-copy',
     breaks: 'after a restore, an edit is only on a device whose role may not write it',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'receipt.isSpareCopy && isChecked &&',
     replace: 'false && isChecked &&',
     foundBy: 'simulated/scenarios/checked-restore.test.ts'
@@ -37,7 +37,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'rebase-claims-the-edits-of-others',
     breaks: "a teammate's lost edit no longer counts when her device brings it",
-    file: 'store/collections/data-types/store-rebase.ts',
+    file: 'store/crdt/store-rebase.ts',
     find: '[...onto.seen, ...own]',
     replace: '[...merged.seen, ...own]',
     foundBy: 'simulated/scenarios/rebasing.test.ts'
@@ -45,7 +45,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'steps-are-coalesced',
     breaks: 'offline edits that are each allowed are refused as one write',
-    file: 'bindings/model/steps.ts',
+    file: 'app/model/steps.ts',
     find: 'values.every(before => isAllowedFrom(before))',
     replace: 'true',
     foundBy: 'simulated/scenarios/checked-steps.test.ts'

@@ -9,7 +9,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'entry-leaves-at-acknowledgement',
     breaks: 'an own write disappears between its acknowledgement and its echo',
-    file: 'store/outbox/entries.ts',
+    file: 'store/sync/outbox/entries.ts',
     find: 'entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)',
     replace: 'entry.standsInForKeptCopy',
     foundBy
@@ -17,7 +17,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'early-read-leaves-out-delivered',
     breaks: 'a page that starts offline shows the value from before its last edit',
-    file: 'store/outbox/stored-overlay.ts',
+    file: 'store/sync/outbox/stored-overlay.ts',
     find: '>= tombstoneGraceMs / 2',
     replace: '>= 0',
     foundBy
@@ -25,7 +25,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'put-is-written-before-its-base',
     breaks: 'a put of a tab that hung loses to the put before it',
-    file: 'store/collections/editor.ts',
+    file: 'store/peer/collections/editor.ts',
     find: 'const asShown = this.#edits.isAnyUnfinished(edit.key)',
     replace: 'const asShown = false',
     foundBy: 'simulated/scenarios/tabs.test.ts'
@@ -33,7 +33,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'new-id-after-reload',
     breaks: 'an entry that may have been sent is a new write after a reload',
-    file: 'store/outbox/entry-row.ts',
+    file: 'store/sync/outbox/entry-row.ts',
     find: 'new OutboxEntry(number, row, row.madeAtMs)',
     replace:
       'new OutboxEntry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
@@ -42,7 +42,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'only-latest-writes-remembered',
     breaks: 'a device that has missed an acknowledgement brings a deleted value back',
-    file: 'core/versions/remembered-writes.ts',
+    file: 'dynamo/core/versions/remembered-writes.ts',
     find: '= [followedBy(2), ',
     replace: '= [() => true, followedBy(2), ',
     foundBy: byOldWrites
@@ -50,7 +50,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'series-of-earlier-run-dropped',
     breaks: "a copy of a device's folder brings an offline edit back that a later run had replaced",
-    file: 'store/outbox/entry.ts',
+    file: 'store/sync/outbox/entry.ts',
     find: '[seriesOf(this.request), ...earlier]',
     replace: '[seriesOf(this.request)]',
     foundBy: byOldWrites
@@ -58,7 +58,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'series-of-earlier-run-continued',
     breaks: 'an edit on a restored device is taken for one of its other life, and is lost',
-    file: 'store/outbox/entry.ts',
+    file: 'store/sync/outbox/entry.ts',
     find: 'last.state.isEndOfSeries\n      ? nextInSeries(earlier[0] as RequestId, this.madeAtMs - last.madeAtMs)\n      : undefined',
     replace: 'nextInSeries(earlier[0] as RequestId, 1)',
     foundBy: byOldWrites
@@ -67,7 +67,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'any-place-of-series-counts',
     breaks:
       'the later edits of a series are lost once a copy of the folder has delivered an earlier one',
-    file: 'core/versions/series-in-records.ts',
+    file: 'dynamo/core/versions/series-in-records.ts',
     find: 'request >= edit && ',
     replace: '',
     foundBy: byOldWrites
@@ -75,7 +75,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'edit-folded-into-sent-entry',
     breaks: 'an entry that may have been sent is replaced, so its dot is never superseded',
-    file: 'store/outbox/coalescing.ts',
+    file: 'store/sync/outbox/coalescing.ts',
     find: ' && !other.mayBeStoredElsewhere',
     replace: '',
     foundBy
@@ -83,7 +83,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'sent-before-marked',
     breaks: 'after a reload, an entry that was sent counts as never sent',
-    file: 'store/outbox/outbox.ts',
+    file: 'store/sync/outbox/outbox.ts',
     find: 'this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined',
     replace: 'undefined',
     foundBy
@@ -91,7 +91,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'dot-not-passed-on',
     breaks: 'an edit conflicts with the own edit before it',
-    file: 'store/outbox/acknowledgements.ts',
+    file: 'store/sync/outbox/acknowledgements.ts',
     find: 'other.inherit(entry)',
     replace: 'void other',
     foundBy
@@ -99,7 +99,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'provisional-dot-is-sent',
     breaks: 'owners get dots that nobody has minted',
-    file: 'store/outbox/entry-maker.ts',
+    file: 'store/sync/outbox/entry-maker.ts',
     find: 'entry.seen = withoutProvisional(write.seen)',
     replace: 'entry.seen = { ...withoutProvisional(write.seen), context: write.seen.context }',
     foundBy
@@ -107,7 +107,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'edit-made-to-kept-copy',
     breaks: 'an edit just after a start undoes what others did meanwhile',
-    file: 'store/requests/edit-basis.ts',
+    file: 'store/sync/requests/edit-basis.ts',
     find: 'connectivity.isReaching || connectivity.isOffline',
     replace: 'connectivity.isReaching || connectivity.isOnItsOwn',
     foundBy
@@ -115,7 +115,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'lost-write-not-sent-again',
     breaks: 'a device gives up the last copy of its write to a server that has lost it',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)',
     replace: 'else if (!entry.isIn(record)) this.#steps.remove(entry)',
     foundBy
@@ -124,7 +124,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'delivered-write-never-ages',
     breaks:
       'a device shows its own write after somebody has deleted it and the tombstone was reaped',
-    file: 'store/outbox/retention.ts',
+    file: 'store/sync/outbox/retention.ts',
     find: 'ageMs >= protocol.tombstoneGraceMs / 2',
     replace: 'ageMs < 0',
     foundBy
@@ -132,7 +132,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'held-write-is-on-the-server',
     breaks: 'a write that only tabs have counts as safe',
-    file: 'store/outbox/acknowledgements.ts',
+    file: 'store/sync/outbox/acknowledgements.ts',
     find: '!durable && hasServers(this.#parts)',
     replace: '!durable && !hasServers(this.#parts)',
     foundBy
@@ -140,7 +140,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'refusal-takes-nothing-along',
     breaks: 'edits that contain a refused one are not refused with it',
-    file: 'store/outbox/failed-writes.ts',
+    file: 'store/sync/outbox/failed-writes.ts',
     find: '[] : this.#entries.builtOn(entry)',
     replace: '[] : this.#entries.builtOn(entry).slice(0, 0)',
     foundBy: byRefusals
@@ -148,7 +148,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'expired-login-discards',
     breaks: 'a week of offline work is thrown away when the login has expired',
-    file: 'store/outbox/failed-writes.ts',
+    file: 'store/sync/outbox/failed-writes.ts',
     find: '!state.isAccepted) return this.#withdraw',
     replace: "(!state.isAccepted || reason === 'forbidden')) return this.#withdraw",
     foundBy: byRefusals
@@ -156,7 +156,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'full-disk-is-a-refusal',
     breaks: 'a write leaves the view because a server was full for a while',
-    file: 'store/outbox/sender.ts',
+    file: 'store/sync/outbox/sender.ts',
     find: 'refusalReasons.find(each => each === status)',
     replace: "refusalReasons.find(each => each === (status === 'full' ? 'max-keys' : status))",
     foundBy: byRefusals
@@ -164,7 +164,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'refusal-denies-doubt',
     breaks: 'a refused write whose earlier attempt may be stored is reported as not stored',
-    file: 'store/outbox/refusals.ts',
+    file: 'store/sync/outbox/refusals.ts',
     find: "mayBeStoredElsewhere ? 'indeterminate' : 'none'",
     replace: "mayBeStoredElsewhere ? 'none' : 'none'",
     foundBy: byRefusals
@@ -172,7 +172,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'repeated-write-is-given-up',
     breaks: 'a repeated write that its owners have lost counts as deleted',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)',
     replace: '!receipt.isUnreadResend',
     foundBy
@@ -180,7 +180,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'outbox-keeps-its-read',
     breaks: 'a write leaves the view, and the value that it had replaced comes back',
-    file: 'store/outbox/sender.ts',
+    file: 'store/sync/outbox/sender.ts',
     find: ') this.#outbox.ownersAnswered(key, read)',
     replace: ') void read',
     foundBy
@@ -188,7 +188,7 @@ export const outboxBugs: readonly PlantedBug[] = [
   {
     name: 'expired-write-is-given-up',
     breaks: 'the value that an expired write had replaced comes back with a restored server',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'receipt.isSpareCopy && entry.hasExpiredIn(record)',
     replace: 'false',
     foundBy

@@ -48,7 +48,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'upgrades-add-up',
     breaks: 'two upgrades of one entry both count',
-    file: 'store/collections/data-types/upgrades.ts',
+    file: 'store/crdt/upgrades.ts',
     find: 'if (upgrades.length < 2) return store',
     replace: 'if (upgrades.length < 99) return store',
     foundBy: 'simulated/scenarios/merges.test.ts'
@@ -56,7 +56,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'upgrade-undoes-removal',
     breaks: "one device's upgrade brings back what a user removed after another",
-    file: 'store/collections/data-types/merge.ts',
+    file: 'store/crdt/merge.ts',
     find: '< removedAt',
     replace: '< removedAt * 0',
     foundBy: 'unit/store/data-types/upgrades.test.ts'
@@ -64,7 +64,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'remover-counts-inside-entry',
     breaks: 'an edit that wins over the removal of a key loses elements that its writer saw',
-    file: 'store/collections/data-types/merge.ts',
+    file: 'store/crdt/merge.ts',
     find: 'removedInside(node, upgraders) ?? seen',
     replace: 'seen',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -72,7 +72,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'recounted-key-replaces-count',
     breaks: 'a key that is added again replaces the count that a concurrent editor saw',
-    file: 'store/collections/data-types/actors.ts',
+    file: 'store/crdt/actors.ts',
     find: 'traceOf(state.actor) === state.trace',
     replace: 'traceOf(state.actor) <= state.trace',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -80,7 +80,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'merged-edits-inseparable',
     breaks: 'a removed count comes back with an edit whose writer never saw it',
-    file: 'store/collections/data-types/merge.ts',
+    file: 'store/crdt/merge.ts',
     find: 'edits.length < 2 ||',
     replace: 'edits.length < 999 ||',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -88,7 +88,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'put-skips-unchanged',
     breaks: 'a later put loses a field that looked unchanged',
-    file: 'store/collections/data-types/data-types.ts',
+    file: 'store/crdt/data-types.ts',
     find: "!isChanged && !edit.isNew && edit.kind !== 'put'",
     replace: '!isChanged && !edit.isNew',
     foundBy: 'simulated/scenarios/merges.test.ts'
@@ -96,7 +96,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'actor-goes-on-blindly',
     breaks: 'an edit of a stale value overwrites the last count of its actor',
-    file: 'store/collections/data-types/actors.ts',
+    file: 'store/crdt/actors.ts',
     find: 'seen.get(actor) !== counter',
     replace: 'counter < 0',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -104,7 +104,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'retired-while-offline',
     breaks: 'a restored device retires the actors of its other life',
-    file: 'store/collections/formats.ts',
+    file: 'store/peer/collections/formats.ts',
     find: 'encodeStore(siblings.every(isAtOwners)',
     replace: 'encodeStore(siblings.every(() => isAtOwners)',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -112,7 +112,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'summed-counts-stay',
     breaks: 'a retired actor counts twice beside a stale sibling',
-    file: 'store/collections/data-types/retirement.ts',
+    file: 'store/crdt/retirement.ts',
     find: '!isSummed(periods[index] as StartTimes)',
     replace: 'index >= 0 || !isSummed',
     foundBy: 'unit/store/data-types/histories.test.ts'
@@ -120,7 +120,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'overdue-value-shown',
     breaks: 'an offline edit of an overdue value is acknowledged and then deleted',
-    file: 'core/versions/overdue.ts',
+    file: 'dynamo/core/versions/overdue.ts',
     find: 'if (!siblings.some(isOverdue)) return record',
     replace: 'if (siblings.length > 0) return record',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -128,7 +128,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'renewal-taken-for-new',
     breaks: 'a late edit is lost although its entry was renewed in time',
-    file: 'core/versions/overdue.ts',
+    file: 'dynamo/core/versions/overdue.ts',
     find: 'name === undefined',
     replace: 'name === undefined || wallTime > 0',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -136,7 +136,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'delete-taken-for-renewal',
     breaks: 'a late edit brings a deleted and expired value back into a new one',
-    file: 'core/versions/overdue.ts',
+    file: 'dynamo/core/versions/overdue.ts',
     find: 'generation <= dueGeneration ||',
     replace: 'generation >= 0 ||',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -144,7 +144,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'own-clock-trusted',
     breaks: 'a device with a wrong date replaces a value that is alive',
-    file: 'protocol/membership/server-clocks.ts',
+    file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'return this.#leadMs ?? 0',
     replace: 'return 0',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -153,7 +153,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-sum-of-values',
     breaks: 'a reader that crashed keeps an item that was created and deleted',
-    file: 'protocol/feed/list-sums.ts',
+    file: 'dynamo/protocol/feed/list-sums.ts',
     find: 'record === undefined ? 0 : hashOf(key, recordHashBytes(record))',
     replace: 'checkOf(key, record)',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -161,7 +161,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-match-undated',
     breaks: 'a reader that crashed keeps an item whose tombstone was reaped',
-    file: 'protocol/feed/feed-server.ts',
+    file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'atMs <= state.atMs + time.graceMs / 2',
     replace: 'atMs + time.graceMs > 0',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -169,7 +169,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-of-a-passing-owner',
     breaks: 'a server that owns a list only until another has joined serves it as empty',
-    file: 'protocol/feed/standing.ts',
+    file: 'dynamo/protocol/feed/standing.ts',
     find: '!stays(routing.self) &&',
     replace: '!stays(routing.self) && routing.isJoining(routing.self) &&',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -177,7 +177,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-break-unnoticed',
     breaks: 'a log with a long hole resumes a reader that has a reaped item',
-    file: 'protocol/feed/list-logs.ts',
+    file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'Math.max(log.head.sinceMs, this.#unbroken.sinceMs)',
     replace: 'log.head.sinceMs',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -185,7 +185,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-goes-back-unsaid',
     breaks: 'a reader that crashed keeps the older value of a lagging owner',
-    file: 'protocol/feed/follower.ts',
+    file: 'dynamo/protocol/feed/follower.ts',
     find: '      yield* this.#hand({})\n    }\n    this.#isFromNow',
     replace: '    }\n    this.#isFromNow',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -193,7 +193,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-resets-unsaid',
     breaks: 'a reader that crashed during a reset resumes from its old cursor',
-    file: 'store/feed/list-feed.ts',
+    file: 'store/sync/feed/list-feed.ts',
     find: 'reset && this.#lastPage.cursor.length > 0',
     replace: 'reset && this.#lastPage.cursor.length < 0',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -201,7 +201,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-log-read-too-far',
     breaks: 'an owner reads changes that its sum does not have yet',
-    file: 'protocol/feed/feed-server.ts',
+    file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'number: logs.durable }',
     replace: 'number: logs.durable + 1000 }',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -209,7 +209,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-reports-reaps',
     breaks: 'a reap is sent to the watchers as a change',
-    file: 'protocol/feed/list-logs.ts',
+    file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'if (after !== undefined) this.parts.livePages.changed(log, key, after)',
     replace: 'this.parts.livePages.changed(log, key, after ?? (before as StoredRecord))',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -217,7 +217,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-loss-as-reap',
     breaks: 'a reader keeps an item that the only owner has dropped',
-    file: 'protocol/feed/list-logs.ts',
+    file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'before !== undefined && !isDeleted(before)',
     replace: 'before !== undefined && !isDeleted(before) && before.siblings.length < 0',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -225,7 +225,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-reset-with-tombstones',
     breaks: 'a reset sends tombstones',
-    file: 'protocol/feed/feed-server.ts',
+    file: 'dynamo/protocol/feed/feed-server.ts',
     find: '({ record }) => !isDeleted(record)',
     replace: '({ record }) => !isDeleted(record) || record.siblings.length > 0',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -233,7 +233,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-grant-not-checked',
     breaks: 'a watcher gets live pages after its ticket has shrunk',
-    file: 'protocol/feed/live-pages.ts',
+    file: 'dynamo/protocol/feed/live-pages.ts',
     find: ' || !this.parts.rights.mayList(peer, prefix)',
     replace: '',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -241,7 +241,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-gap-unseen',
     breaks: 'a watcher does not notice that a live page was lost',
-    file: 'protocol/feed/follower.ts',
+    file: 'dynamo/protocol/feed/follower.ts',
     find: ' || live.after > version',
     replace: '',
     foundBy: 'simulated/scenarios/feed.test.ts'
@@ -250,7 +250,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'forged-stamps-kept',
     breaks: 'forged stamps push honest actors out of a context for good',
-    file: 'core/versions/coordinated-puts.ts',
+    file: 'dynamo/core/versions/coordinated-puts.ts',
     find: 'highestStamp(context) <= ceiling',
     replace: 'ceiling > 0',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -258,7 +258,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hash-ignores-request',
     breaks: 'anti-entropy does not see that a dot has two values',
-    file: 'core/versions/record-hash.ts',
+    file: 'dynamo/core/versions/record-hash.ts',
     find: 'addWords(wordOf(request, 24), wordOf(request, 28) ^ (value?.length ?? -1))',
     replace: 'void [request, value]',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -266,7 +266,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'flood-takes-reserve',
     breaks: 'a flood leaves no room for honest writes',
-    file: 'protocol/replica/reserves.ts',
+    file: 'dynamo/protocol/replica/reserves.ts',
     find: 'Math.floor(max * reservedShare)',
     replace: '0',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -274,7 +274,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'births-not-counted',
     breaks: 'new keys that arrive together exceed the limit',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'index.keys + this.#births',
     replace: 'index.keys',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -282,7 +282,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'retry-sent-as-own',
     breaks: 'a coordinator is accused of the lies that its retry passes on',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' && this.#write.wallTime > 0',
     replace: '',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -290,7 +290,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'giver-waited-for-ever',
     breaks: 'a peer that claims to have more keeps others from repairing an owner',
-    file: 'protocol/partition/comparison-server.ts',
+    file: 'dynamo/protocol/partition/comparison-server.ts',
     find: 'this.nowMs - sinceMs < waitMsMax',
     replace: 'waitMsMax > 0',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -298,7 +298,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'withheld-value-waited-for',
     breaks: 'one owner that withholds a value fails every read',
-    file: 'protocol/requests/get-coordinator.ts',
+    file: 'dynamo/protocol/requests/get-coordinator.ts',
     find: 'const patienceShare = 0.8',
     replace: 'const patienceShare = 2',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -306,7 +306,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'lost-value-still-supersedes',
     breaks: 'a read is empty when the holder of the latest value loses it',
-    file: 'protocol/requests/get-coordinator.ts',
+    file: 'dynamo/protocol/requests/get-coordinator.ts',
     find: 'this.#mergeAgain()\n    return this.#firstMissing()',
     replace:
       'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
@@ -315,7 +315,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'any-incarnation-taken',
     breaks: 'a forged eviction cannot be refuted',
-    file: 'protocol/membership/membership.ts',
+    file: 'dynamo/protocol/membership/membership.ts',
     find: 'incarnation <= ceilingAt(this.io.now.wallMs)',
     replace: 'true',
     foundBy: 'simulated/simulation/lies.test.ts'
@@ -324,7 +324,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'merge-forgets-sibling',
     breaks: 'a merge drops a sibling that the other side has not seen',
-    file: 'core/versions/record.ts',
+    file: 'dynamo/core/versions/record.ts',
     find: '(order === 0 || (order < 0 && !covers(b.context, mine.dot)))',
     replace: 'order === 0'
   },
@@ -332,28 +332,28 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'last-write-by-the-wall-clock',
     breaks:
       'under last-write-wins, a write loses to an earlier one after the wall clock was set back',
-    file: 'core/versions/hybrid-clock.ts',
+    file: 'dynamo/core/versions/hybrid-clock.ts',
     find: 'Math.max(latest, time + 1)',
     replace: 'Math.max(latest, 0)'
   },
   {
     name: 'part-knows-all',
     breaks: 'one part of a large record supersedes the siblings in the other parts',
-    file: 'core/versions/record-parts.ts',
+    file: 'dynamo/core/versions/record-parts.ts',
     find: 'record: siblingsAlone(siblings), hasValues',
     replace: 'record: { context: record.context, siblings }, hasValues'
   },
   {
     name: 'large-record-in-one-piece',
     breaks: 'a record is sent in one piece however large it is',
-    file: 'core/versions/record-parts.ts',
+    file: 'dynamo/core/versions/record-parts.ts',
     find: 'sizeOf(record.siblings) <= bytesMax',
     replace: 'sizeOf(record.siblings) <= bytesMax * 1000'
   },
   {
     name: 'context-names-no-writes',
     breaks: 'a retried write comes back when the next coordinator holds only its other dot',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'deltaOf(record, seen, written)',
     replace: 'deltaOf(record, { ...seen, writes: [] }, written)',
     foundBy: 'simulated/scenarios/repeated-requests.test.ts'
@@ -361,28 +361,28 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'merge-revives-superseded',
     breaks: 'a merge keeps a sibling that the other side has superseded',
-    file: 'core/versions/record.ts',
+    file: 'dynamo/core/versions/record.ts',
     find: 'order > 0 && !covers(a.context, theirs.dot)',
     replace: 'order > 0'
   },
   {
     name: 'merge-drops-context',
     breaks: 'a merge joins the siblings, and keeps the context of one side',
-    file: 'core/versions/record.ts',
+    file: 'dynamo/core/versions/record.ts',
     find: 'truncated(joinContexts(a.context, b.context), dots, actorsMax)',
     replace: 'truncated(joinContexts(a.context, a.context), dots, actorsMax)'
   },
   {
     name: 'merge-drops-loose-dots',
     breaks: 'a merge drops the loose dots of one side',
-    file: 'core/versions/causal-context.ts',
+    file: 'dynamo/core/versions/causal-context.ts',
     find: 'normalised(vector, [...a.loose, ...b.loose].sort(compareDots))',
     replace: 'normalised(vector, [...a.loose].sort(compareDots))'
   },
   {
     name: 'merge-takes-last-counter',
     breaks: 'a merge of version vectors takes the counter that came last, not the highest',
-    file: 'core/versions/version-vector.ts',
+    file: 'dynamo/core/versions/version-vector.ts',
     find: 'counter: Math.max(a.counter, b.counter)',
     replace: 'counter: b.counter'
   },
@@ -390,21 +390,21 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'dot-claims-its-past',
     breaks:
       'a caller who has seen one write counts as having seen all earlier ones of that replica',
-    file: 'core/versions/causal-context.ts',
+    file: 'dynamo/core/versions/causal-context.ts',
     find: '=== counter + 1)',
     replace: '> counter)'
   },
   {
     name: 'put-ignores-context',
     breaks: 'a put does not supersede what its context has seen',
-    file: 'core/versions/puts.ts',
+    file: 'dynamo/core/versions/puts.ts',
     find: 'withDots(context, seen,',
     replace: 'withDots({ vector: new Map(), loose: [] }, seen.slice(-1),'
   },
   {
     name: 'put-erases-unseen',
     breaks: 'a put supersedes what the coordinator has seen, not what the caller has',
-    file: 'core/versions/puts.ts',
+    file: 'dynamo/core/versions/puts.ts',
     find: 'const dropped = supersededBy(record.siblings, context, writes)',
     replace: 'const dropped = supersededBy(record.siblings, record.context, writes)'
   },
@@ -412,35 +412,35 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'delta-has-whole-context',
     breaks:
       "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'dot,\n      delta,',
     replace: 'dot,\n      { context: merged.context, siblings: delta.siblings },'
   },
   {
     name: 'last-write-wins',
     breaks: 'an incoming record replaces the copy instead of being merged',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'mergeHeld(copy, theirs)',
     replace: 'mergeHeld(emptyRecord, theirs)'
   },
   {
     name: 'retry-writes-again',
     breaks: 'a retry is written again although the record has its first write',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'if (repeated !== undefined) return',
     replace: 'if (repeated !== undefined && this.nowMs < 0) return'
   },
   {
     name: 'superseded-retry-writes-again',
     breaks: 'a retry of a write that was superseded is written once more',
-    file: 'core/versions/order.ts',
+    file: 'dynamo/core/versions/order.ts',
     find: 'current.superseded.find(write => write.request === request)',
     replace: 'current.superseded.find(write => write.request === current.request)'
   },
   {
     name: 'context-forgets-nobody',
     breaks: 'a context remembers every actor that ever wrote the key',
-    file: 'core/versions/causal-context.ts',
+    file: 'dynamo/core/versions/causal-context.ts',
     find: 'if (vector.size <= actorsMax && loose.length <= dotsMax) return context',
     replace: 'if (vector.size <= actorsMax || loose.length <= dotsMax) return context'
   },
@@ -449,7 +449,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'epoch-not-in-actor',
     breaks: 'a recreated copy mints under the actor of the previous copy',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'actorOf(this.mintingId, mint.epoch)',
     replace: 'actorOf(this.mintingId, Math.min(mint.epoch, 1))'
   },
@@ -458,42 +458,42 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'effects-before-durable',
     breaks: 'effects that wait for a write are performed before it is durable',
-    file: 'protocol/replica/replica.ts',
+    file: 'dynamo/protocol/replica/replica.ts',
     find: "emit({ kind: 'write', batch, then, done,",
     replace: "for (const early of then) this.io.emit(early); emit({ kind: 'write', batch, done,"
   },
   {
     name: 'same-dot-after-failed-write',
     breaks: 'a replicated dot is minted again after a failed write at its coordinator',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'if (isMinted) this.mintingId',
     replace: "if (isMinted && failure === 'overloaded') this.mintingId"
   },
   {
     name: 'anybody-coordinates',
     breaks: 'a tab coordinates writes although a durable peer is reachable',
-    file: 'protocol/partition/routing.ts',
+    file: 'dynamo/protocol/partition/routing.ts',
     find: 'routing.isDurable(peer) && isCandidate(peer)',
     replace: 'isCandidate(peer)'
   },
   {
     name: 'reads-before-durable',
     breaks: 'a read is answered with a row that is not durable yet',
-    file: 'protocol/replica/replica.ts',
+    file: 'dynamo/protocol/replica/replica.ts',
     find: 'writing = { row, operations: applied, change,',
     replace: 'writing = { row: (slot.row = row), operations: applied, change,'
   },
   {
     name: 'endless-queue',
     breaks: 'any number of calls may wait at a peer',
-    file: 'store/engine/calls.ts',
+    file: 'store/engine/driver/calls.ts',
     find: 'this.#operations < this.#inFlightMax ||',
     replace: 'this.#operations >= 0 ||'
   },
   {
     name: 'gone-disk-not-noticed',
     breaks: 'a peer treats the loss of its storage as single failed calls',
-    file: 'store/engine/driver.ts',
+    file: 'store/engine/driver/driver.ts',
     find: 'goneCodes.has(error.code)',
     replace: "goneCodes.has(error.code) && error.code === 'ERR_STORE_LOCKED'",
     foundBy: 'simulated/scenarios/settling.test.ts'
@@ -501,7 +501,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'failed-write-stays',
     breaks: 'a row whose write failed is kept in memory as if it were stored',
-    file: 'protocol/replica/replica.ts',
+    file: 'dynamo/protocol/replica/replica.ts',
     find: 'if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)',
     replace: 'if (slot.writing !== undefined) this.#hold(slot, slot.writing.row)'
   },
@@ -510,49 +510,49 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'one-peer-counts-twice',
     breaks: 'a duplicated acknowledgement counts twice',
-    file: 'core/quorum-tally.ts',
+    file: 'dynamo/core/quorum-tally.ts',
     find: 'if (tally.acknowledged.includes(peer)) return tally',
     replace: 'if (tally.failed.includes(peer)) return tally'
   },
   {
     name: 'one-short-of-a-quorum',
     breaks: 'a write is acknowledged one peer short of W',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' acknowledged.length >=',
     replace: ' acknowledged.length + 1 >='
   },
   {
     name: 'asked-counts-as-answered',
     breaks: 'a peer that was asked counts as one that acknowledged',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' acknowledged.length >=',
     replace: ' acknowledged.length + pending.length >='
   },
   {
     name: 'refusal-counts',
     breaks: 'a replica that refused counts as one that acknowledged',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: "this.heard(from, status === 'ok')",
     replace: "this.heard(from, status !== 'overloaded')"
   },
   {
     name: 'retry-gets-smaller-quorum',
     breaks: 'a retry that asks for a larger W gets the answer of the first try',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: 'if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n))',
     replace: 'if (remembered !== undefined)'
   },
   {
     name: 'doubt-is-denied',
     breaks: 'a write whose coordinator vanished is reported as not stored',
-    file: 'protocol/requests/put-request.ts',
+    file: 'dynamo/protocol/requests/put-request.ts',
     find: 'return this.#isLost || this.#forwards.length > 0',
     replace: 'return this.#forwards.length > 0'
   },
   {
     name: 'forward-taken-twice',
     breaks: 'a duplicate of a forwarded put is coordinated again',
-    file: 'protocol/requests/replica-server.ts',
+    file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'if (this.#forwards.get(name) === true) return',
     replace: '',
     foundBy: 'simulated/scenarios/coordination.test.ts'
@@ -560,7 +560,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'empty-fallback-answers',
     breaks: 'fallbacks that hold nothing answer "not found" by themselves',
-    file: 'protocol/requests/quorum-read.ts',
+    file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (countedIn(serving) === 0 && !isHeld) return false',
     replace: '',
     foundBy: 'simulated/scenarios/read-repair.test.ts'
@@ -568,7 +568,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'read-by-one-ring',
     breaks: 'during a ring change, a read needs a quorum only in the next ring',
-    file: 'protocol/requests/quorum-read.ts',
+    file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
     replace: 'if (hasQuorum(next)) return true',
     foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
@@ -576,7 +576,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'write-by-one-ring',
     breaks: 'during a ring change, a write needs a quorum only in the next ring',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: '(\n      acknowledged.length >= needed &&\n      isHeldIn(rings.next) &&\n      (rings.serving === rings.next || isHeldIn(rings.serving))\n    )',
     replace: 'acknowledged.length >= needed && isHeldIn(rings.next)',
     foundBy: 'simulated/scenarios/writes-while-joining.test.ts'
@@ -584,7 +584,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'newcomer-vouches',
     breaks: 'an owner with gaps replies as if it had none',
-    file: 'protocol/requests/replica-server.ts',
+    file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
     replace: 'false',
     foundBy: 'simulated/scenarios/lost-copies.test.ts'
@@ -593,7 +593,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'joining-peer-forgets-gaps',
     breaks: 'a peer that restarts while it joins says "not found" for keys that it never got',
-    file: 'protocol/handoff/transfer.ts',
+    file: 'dynamo/protocol/handoff/transfer.ts',
     find: "if (!isSettled) this.parts.gaps.doubtAll('restart')",
     replace:
       "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
@@ -602,14 +602,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'reads-repair-nothing',
     breaks: 'a read does not repair stale owners',
-    file: 'protocol/requests/read-repair.ts',
+    file: 'dynamo/protocol/requests/read-repair.ts',
     find: 'if (merged === emptyRecord) return []',
     replace: 'if (merged !== emptyRecord) return []'
   },
   {
     name: 'reads-repair-no-tombstone',
     breaks: 'a read does not repair an owner that lacks a delete',
-    file: 'protocol/requests/read-repair.ts',
+    file: 'dynamo/protocol/requests/read-repair.ts',
     find: 'if (merged === emptyRecord) return []',
     replace:
       'if (merged === emptyRecord || merged.siblings.every(({ value }) => value === undefined)) return []'
@@ -617,14 +617,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'reads-repair-fallbacks',
     breaks: 'a read repairs fallbacks too, which own nothing',
-    file: 'protocol/requests/read-repair.ts',
+    file: 'dynamo/protocol/requests/read-repair.ts',
     find: 'const stale = owners.filter(',
     replace: 'const stale = [...replies.keys(), ...owners.slice(0, 0)].filter('
   },
   {
     name: 'differences-not-given',
     breaks: 'anti-entropy finds the copies that a co-owner lacks, and does not hand them off',
-    file: 'protocol/anti-entropy/anti-entropy.ts',
+    file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'sender.give(peer, lasting)',
     replace: 'sender.give(peer, [])',
     foundBy: 'simulated/scenarios/anti-entropy.test.ts'
@@ -632,7 +632,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'comparisons-never-begin',
     breaks: 'replicas that nobody reads are never compared',
-    file: 'protocol/anti-entropy/anti-entropy.ts',
+    file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'peer === undefined || !index.isComplete',
     replace: 'peer === undefined || index.isComplete',
     foundBy: 'simulated/scenarios/anti-entropy.test.ts'
@@ -641,7 +641,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'compares-once',
     breaks:
       'anti-entropy treats a write under way as lost, because it does not check that the difference lasts',
-    file: 'protocol/anti-entropy/anti-entropy.ts',
+    file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
     replace: 'found.lacking',
     foundBy: 'simulated/scenarios/anti-entropy.test.ts'
@@ -649,21 +649,21 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'trie-misses-writes',
     breaks: 'the Merkle trie in memory is not told of a write',
-    file: 'protocol/partition/key-index.ts',
+    file: 'dynamo/protocol/partition/key-index.ts',
     find: 'this.trie.replace(place, before &&',
     replace: 'if (after === undefined) this.trie.replace(place, before &&'
   },
   {
     name: 'index-row-not-written',
     breaks: 'the Merkle sum of a write is not kept on the disk',
-    file: 'protocol/replica/replica.ts',
+    file: 'dynamo/protocol/replica/replica.ts',
     find: 'batch.push(...change.operations, ',
     replace: 'batch.push(...(row === undefined ? change.operations : []), '
   },
   {
     name: 'compares-other-partitions',
     breaks: 'co-owners with different rings compare sums over different partitions',
-    file: 'protocol/partition/comparison-server.ts',
+    file: 'dynamo/protocol/partition/comparison-server.ts',
     find: ': ring === routing.ring().digest)',
     replace: ": ring !== '')",
     foundBy: 'simulated/scenarios/membership-disagreement.test.ts'
@@ -671,7 +671,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'trie-keeps-old-sums',
     breaks: 'the Merkle trie adds the new hash of a key without subtracting the old one',
-    file: 'core/merkle/trie-node.ts',
+    file: 'dynamo/core/merkle/trie-node.ts',
     find: '} else subtractAt(node, at)',
     replace: '}'
   },
@@ -680,7 +680,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-gone-before-acknowledged',
     breaks: 'a hint is deleted when it is sent, not when it is acknowledged',
-    file: 'protocol/handoff/hinted-handoff.ts',
+    file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: "if (typeof reply === 'string') return reply",
     replace:
       "if (typeof reply === 'string') return yield* all(entries, ({ key, copy }) => this.#dropHint(target, key, copy)), reply"
@@ -688,7 +688,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-gone-though-refused',
     breaks: 'a hint is deleted though its target could not store it',
-    file: 'protocol/handoff/hinted-handoff.ts',
+    file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'new Set(reply.stored)',
     replace: 'new Set(entries.keys())',
     foundBy: 'simulated/scenarios/hints.test.ts'
@@ -696,7 +696,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-gone-though-copy-changed',
     breaks: 'a hint is deleted although the copy has changed since its delivery',
-    file: 'protocol/handoff/hinted-handoff.ts',
+    file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: ' || recordHash(row.record) !== recordHash(delivered)',
     replace: '',
     foundBy: 'simulated/scenarios/late-messages.test.ts'
@@ -704,14 +704,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-lost-when-deletion-fails',
     breaks: 'a hint whose deletion failed is forgotten in memory and stays on the disk',
-    file: 'protocol/handoff/hint-book.ts',
+    file: 'dynamo/protocol/handoff/hint-book.ts',
     find: 'if (!isDurable) this.#set',
     replace: 'if (!isDurable && !isRemoved) this.#set'
   },
   {
     name: 'copy-goes-with-first-hint',
     breaks: 'a fallback drops its copy while other owners still wait for theirs',
-    file: 'protocol/handoff/hinted-handoff.ts',
+    file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'isInCharge(routing, key) || this.holds(key)',
     replace: 'isInCharge(routing, key)',
     foundBy: 'simulated/scenarios/hints.test.ts'
@@ -719,28 +719,28 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-counts-twice',
     breaks: 'a hint that is stored again counts twice, so the copy is never dropped',
-    file: 'protocol/handoff/hint-book.ts',
+    file: 'dynamo/protocol/handoff/hint-book.ts',
     find: 'Number(before !== undefined)',
     replace: 'Number(before !== undefined && hint === undefined)'
   },
   {
     name: 'hints-forgotten-at-start',
     breaks: 'a peer that restarts does not know its hints',
-    file: 'protocol/roles/member-peer.ts',
+    file: 'dynamo/protocol/roles/member-peer.ts',
     find: 'for (const row of options.hintRows) this.hints.restore(row)',
     replace: ''
   },
   {
     name: 'stray-hints-wait-for-ever',
     breaks: 'a hint still waits for a target that no longer owns the key',
-    file: 'protocol/handoff/hinted-handoff.ts',
+    file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'owners.length > 0 && !owners.includes(target)',
     replace: 'owners.length < 0'
   },
   {
     name: 'no-hint-for-silent-owner',
     breaks: 'a silent owner gets no hint when no fallback is left',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: 'if (this.#write !== undefined) spawn',
     replace: 'if (this.#write === undefined) spawn'
   },
@@ -748,7 +748,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'fallback-coordinator-hints-once',
     breaks:
       'a fallback that coordinates keeps hints only for owners that cannot be reached at the moment',
-    file: 'protocol/requests/sending-plan.ts',
+    file: 'dynamo/protocol/requests/sending-plan.ts',
     find: 'isFallback || routing.isClosed() ? others :',
     replace:
       'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
@@ -757,7 +757,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'kept-by-non-owner',
     breaks: 'a non-owner accepts a handoff and keeps the copy for ever',
-    file: 'protocol/handoff/receiver.ts',
+    file: 'dynamo/protocol/handoff/receiver.ts',
     find: "if (!routing.ring().isOwner(routing.self, partition)) return done('refused')",
     replace: 'void [routing, partition]',
     foundBy: 'simulated/scenarios/late-messages.test.ts'
@@ -765,7 +765,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'stand-in-gets-no-hint',
     breaks: 'a fallback is not told which owner to keep a hint for',
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' hintFor,',
     replace: ' hintFor: [],',
     foundBy: 'simulated/scenarios/hints.test.ts'
@@ -773,7 +773,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'replica-kept-by-non-owner',
     breaks: 'a peer that is neither owner nor fallback keeps a copy',
-    file: 'protocol/requests/replica-server.ts',
+    file: 'dynamo/protocol/requests/replica-server.ts',
     find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
     replace: 'return undefined',
     foundBy: 'simulated/scenarios/late-messages.test.ts'
@@ -783,7 +783,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'transfer-forgotten-after-crash',
     breaks: 'a transfer is not resumed after a crash',
-    file: 'protocol/handoff/transfer.ts',
+    file: 'dynamo/protocol/handoff/transfer.ts',
     find: 'else if (serving !== next || !this.isSettled) {',
     replace: 'else if (this.parts.comparisons.ringChanges > 0 && !this.isSettled) {'
   },
@@ -791,7 +791,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'obligation-lost-on-full-disk',
     breaks:
       'a partition counts as confirmed although the hint for a missing copy could not be stored',
-    file: 'protocol/handoff/delivery.ts',
+    file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'keep)).includes(false))\n     ',
     replace: 'keep)).length < 0)',
     foundBy: 'simulated/scenarios/last-copies.test.ts'
@@ -800,7 +800,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'heirs-noted-late',
     breaks:
       'a peer leaves with the only copies when its heirs are evicted while it waits for its outbox',
-    file: 'store/service/lifecycle.ts',
+    file: 'store/peer/service/lifecycle.ts',
     find: 'depart(this.run, heirs)',
     replace: 'depart(this.run, heirs.slice(0, 0))',
     foundBy: 'simulated/scenarios/last-copies.test.ts'
@@ -808,7 +808,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'refused-copy-counts-as-given',
     breaks: 'a missing copy that its target did not store gets no hint',
-    file: 'protocol/handoff/delivery.ts',
+    file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'stored.has(index) ? []',
     replace: 'stored.size >= 0 * index ? []',
     foundBy: 'simulated/scenarios/deliveries.test.ts'
@@ -816,7 +816,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'confirmed-while-under-way',
     breaks: 'a partition counts as confirmed while its copies are still on their way',
-    file: 'protocol/handoff/sender.ts',
+    file: 'dynamo/protocol/handoff/sender.ts',
     find: 'yield* this.#delivery.ended()',
     replace: '',
     foundBy: 'simulated/scenarios/deliveries.test.ts'
@@ -824,7 +824,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hurries-despite-requests',
     breaks: 'a busy server has many slices of a transfer in flight',
-    file: 'protocol/handoff/delivery.ts',
+    file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'admission.isQuiet &&',
     replace: 'admission.recordsPerSecond > 0 &&',
     foundBy: 'simulated/scenarios/deliveries.test.ts'
@@ -832,14 +832,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'newcomers-get-nothing',
     breaks: 'owners do not send their copies to pending owners',
-    file: 'protocol/handoff/transfer.ts',
+    file: 'dynamo/protocol/handoff/transfer.ts',
     find: 'if (!this.#isEmpty(partition)) this.parts.sender.owe',
     replace: 'if (partition < 0) this.parts.sender.owe'
   },
   {
     name: 'lost-owner-keeps-copy',
     breaks: 'a peer that stops being an owner keeps its copies',
-    file: 'protocol/handoff/transfer.ts',
+    file: 'dynamo/protocol/handoff/transfer.ts',
     find: 'routing.self, partition) ? [] : ownersOwed(routing, partition)',
     replace: 'routing.self, partition) ? [] : ownersOwed(routing, partition).slice(0, 0)'
   },
@@ -847,35 +847,35 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'dropped-before-confirmed',
     breaks:
       'a peer that stops being an owner drops its copies when the first owner has confirmed them',
-    file: 'protocol/handoff/transfer.ts',
+    file: 'dynamo/protocol/handoff/transfer.ts',
     find: 'if (owed.waiting.size > 0) return',
     replace: 'if (owed.waiting.size > owed.targets.length) return'
   },
   {
     name: 'lacking-counts-as-held',
     breaks: 'the copies that an owner lacks count as confirmed, and are not sent',
-    file: 'protocol/handoff/sender.ts',
+    file: 'dynamo/protocol/handoff/sender.ts',
     find: 'this.add(lacking)',
     replace: ''
   },
   {
     name: 'held-when-as-many',
     breaks: 'an owner confirms a partition when only the number of records matches',
-    file: 'protocol/partition/comparison-server.ts',
+    file: 'dynamo/protocol/partition/comparison-server.ts',
     find: 'if (equalSums(sum, asked.sum)) {',
     replace: 'if (sum.count === asked.sum.count) {'
   },
   {
     name: 'up-before-complete',
     breaks: 'a joining peer is up before it has the copies that it owns',
-    file: 'protocol/handoff/completion.ts',
+    file: 'dynamo/protocol/handoff/completion.ts',
     find: 'if (transfer.owes(peer)) continue',
     replace: ''
   },
   {
     name: 'left-peer-joins-again',
     breaks: 'a peer that has left rejoins after a long absence, and stops with acknowledged writes',
-    file: 'protocol/absence/absence.ts',
+    file: 'dynamo/protocol/absence/absence.ts',
     find: "with them.\n    if (this.parts.membership.status === 'left') return",
     replace: 'with them.',
     foundBy: 'simulated/scenarios/last-word.test.ts'
@@ -883,14 +883,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'never-left',
     breaks: 'a leaving peer never finishes leaving',
-    file: 'protocol/absence/departure.ts',
+    file: 'dynamo/protocol/absence/departure.ts',
     find: 'knowsOthers && (!this.isDismissed || coordinator.open.size > 0)',
     replace: 'knowsOthers'
   },
   {
     name: 'left-with-its-hints',
     breaks: 'a leaving peer stops before its hints are delivered',
-    file: 'protocol/absence/departure.ts',
+    file: 'dynamo/protocol/absence/departure.ts',
     find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
     replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))',
     foundBy: 'simulated/scenarios/hints.test.ts'
@@ -898,14 +898,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'left-unheard',
     breaks: 'a peer stops right after announcing that it has left, without a confirmation',
-    file: 'protocol/absence/departure.ts',
+    file: 'dynamo/protocol/absence/departure.ts',
     find: "if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })",
     replace: "if (untilMs > 0) return this.io.report({ type: 'left', isHeard: hasHeirs })"
   },
   {
     name: 'heard-and-not-kept',
     breaks: 'a member confirms a departure before it is durable',
-    file: 'protocol/membership/membership.ts',
+    file: 'dynamo/protocol/membership/membership.ts',
     find: 'if (!this.#keeper.isAllKept) return',
     replace: '',
     foundBy: 'simulated/scenarios/last-word.test.ts'
@@ -913,7 +913,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'left-without-heirs',
     breaks: 'a leaving peer leaves with the only copies when its heirs are evicted',
-    file: 'protocol/absence/departure.ts',
+    file: 'dynamo/protocol/absence/departure.ts',
     find: 'return index.keys === 0 || this.#heirs.size === 0',
     replace: 'return true'
   },
@@ -921,14 +921,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'ring-by-number-of-members',
     breaks:
       'the ring is recomputed only when the number of members changes, so peers disagree on it',
-    file: 'protocol/membership/rings.ts',
+    file: 'dynamo/protocol/membership/rings.ts',
     find: '(\n    members.length === others.length &&\n    members.every((member, place) => isSame(member, others[place]))\n  )',
     replace: 'members.length === others.length'
   },
   {
     name: 'leaving-stays-in-ring',
     breaks: 'a leaving peer stays in the ring',
-    file: 'core/members/membership-view.ts',
+    file: 'dynamo/core/members/membership-view.ts',
     find: "const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up'])",
     replace: "const IN_RING: ReadonlySet<MemberStatus> = new Set(['joining', 'up', 'leaving'])"
   },
@@ -937,42 +937,42 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'older-member-record-wins',
     breaks: 'an older member record replaces a newer one',
-    file: 'core/members/membership-view.ts',
+    file: 'dynamo/core/members/membership-view.ts',
     find: 'compareMembers(record, known) <= 0',
     replace: 'compareMembers(record, known) === 0'
   },
   {
     name: 'digest-of-outdated-records',
     breaks: 'the digest of a view depends on member records that were replaced',
-    file: 'core/members/membership-view.ts',
+    file: 'dynamo/core/members/membership-view.ts',
     find: 'lasting(before === undefined ? [] : [before])',
     replace: 'lasting(before === undefined ? [] : [])'
   },
   {
     name: 'same-version-said-twice',
     breaks: 'a peer publishes different member records under one version',
-    file: 'protocol/membership/membership.ts',
+    file: 'dynamo/protocol/membership/membership.ts',
     find: 'this.#sequence += 1',
     replace: 'this.#sequence += 0'
   },
   {
     name: 'suspect-for-ever',
     breaks: 'a suspect that answers stays a suspect',
-    file: 'protocol/membership/failure-detector.ts',
+    file: 'dynamo/protocol/membership/failure-detector.ts',
     find: 'if (!health.suspected) return',
     replace: 'if (health.connected) return'
   },
   {
     name: 'never-evicted',
     breaks: 'a tab that is gone for good keeps its place in the ring',
-    file: 'protocol/membership/evictions.ts',
+    file: 'dynamo/protocol/membership/evictions.ts',
     find: 'leftMs <= 0 &&',
     replace: 'leftMs === Number.MIN_SAFE_INTEGER &&'
   },
   {
     name: 'eviction-not-refuted',
     breaks: 'a returning peer does not refute its eviction',
-    file: 'protocol/membership/membership.ts',
+    file: 'dynamo/protocol/membership/membership.ts',
     find: 'if (about !== undefined) this.#refute(about)',
     replace: 'if (about?.issuer === this.#options.signer.peerId) this.#refute(about)'
   },
@@ -981,28 +981,28 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'reaped-before-the-grace',
     breaks: 'a tombstone is reaped as soon as all owners hold it',
-    file: 'protocol/anti-entropy/tombstone-reaper.ts',
+    file: 'dynamo/protocol/anti-entropy/tombstone-reaper.ts',
     find: 'atMs + time.graceMs <= time.at',
     replace: 'atMs <= time.at'
   },
   {
     name: 'deletes-aged-by-the-wall-clock',
     breaks: 'a tombstone is dated by the wall clock of its coordinator',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'this.parts.time.ofWrite(this.io.now)',
     replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
   },
   {
     name: 'reaped-and-not-remembered',
     breaks: 'a reaped tombstone comes back from an owner that has not reaped it yet',
-    file: 'protocol/anti-entropy/tombstone-reaper.ts',
+    file: 'dynamo/protocol/anti-entropy/tombstone-reaper.ts',
     find: 'reaped.add(key, row.record)',
     replace: 'reaped.undo(key)'
   },
   {
     name: 'reaped-value',
     breaks: 'a record that still holds a value is taken for a delete',
-    file: 'core/versions/record.ts',
+    file: 'dynamo/core/versions/record.ts',
     find: 'maximalSiblings(record).every(sibling',
     replace: 'maximalSiblings(record).some(sibling'
   },
@@ -1011,14 +1011,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'old-disk-keeps-its-id',
     breaks: 'a peer with a rolled-back disk mints dots under its old replica id',
-    file: 'protocol/roles/member-peer.ts',
+    file: 'dynamo/protocol/roles/member-peer.ts',
     find: 'options.mintingId ?? own.replica',
     replace: 'own.replica'
   },
   {
     name: 'damage-not-mended',
     breaks: 'a damaged row is not repaired',
-    file: 'protocol/anti-entropy/damaged-rows.ts',
+    file: 'dynamo/protocol/anti-entropy/damaged-rows.ts',
     find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
     replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
     foundBy: 'simulated/scenarios/damaged-rows.test.ts'
@@ -1027,7 +1027,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'sum-written-over-its-mark',
     breaks:
       'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
-    file: 'protocol/partition/partition-sums.ts',
+    file: 'dynamo/protocol/partition/partition-sums.ts',
     find: 'return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)',
     replace:
       'return open.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#sumOf(partition).count)'
@@ -1035,7 +1035,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'sum-of-failed-write',
     breaks: 'the sum of a partition is trusted after a write to it failed',
-    file: 'protocol/partition/partition-sums.ts',
+    file: 'dynamo/protocol/partition/partition-sums.ts',
     find: 'if (!isDurable) open.isSure = false',
     replace: 'if (!isDurable && open.underWay < 0) open.isSure = false'
   },
@@ -1043,7 +1043,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'update-denied-after-it-was-made',
     breaks: 'an update whose merge fails is reported as if nothing had been written',
-    file: 'store/requests/update.ts',
+    file: 'store/sync/requests/update.ts',
     find: 'if (isStoreError(error)) return written',
     replace: 'if (!isStoreError(error)) return written',
     foundBy: 'simulated/scenarios/callers-habits.test.ts'
@@ -1051,7 +1051,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watch-takes-back',
     breaks: 'a watch shows the latest reply even if it is from a stale replica',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
     replace:
       "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
@@ -1062,7 +1062,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'watched-range-takes-back',
     breaks: 'a stale replica reverts a watched range',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return isRecent && protocol.hasHint(key)',
     foundBy: 'simulated/scenarios/watching.test.ts'
@@ -1070,7 +1070,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'replica-is-always-old',
     breaks: 'a watch believes an owner that lacks what the replica here has just got',
-    file: 'store/local/stored-view.ts',
+    file: 'store/sync/local/stored-view.ts',
     find: '(ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),',
     replace: '(ms, { wallTime }) => Math.min(ms, wallTimeMs(wallTime)),',
     foundBy: 'simulated/scenarios/watching.test.ts'
@@ -1078,7 +1078,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'late-digest-repairs-nothing',
     breaks: 'a read does not fetch the value of a newer digest that comes late',
-    file: 'protocol/requests/quorum-read.ts',
+    file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'this.fetchesValues() ? undefined : this.finish()',
     replace: 'this.finish()',
     foundBy: 'simulated/scenarios/digest-reads.test.ts'
@@ -1086,14 +1086,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'page-has-one-copy',
     breaks: 'a page shows one copy of an item instead of the merge of all copies',
-    file: 'protocol/requests/range-coordinator.ts',
+    file: 'dynamo/protocol/requests/range-coordinator.ts',
     find: 'record: mergeWithValues(copies.get(name)?.record ?? emptyRecord, record)',
     replace: 'record: mergeWithValues(emptyRecord, record)'
   },
   {
     name: 'next-page-skips',
     breaks: 'the next page of a list skips items',
-    file: 'store/local/spans.ts',
+    file: 'store/sync/local/spans.ts',
     find: 'reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))',
     replace: 'reverse ? item.slice() : concatBytes(Uint8Array.of(0xff))'
   },
@@ -1102,14 +1102,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'kept-only-in-memory',
     breaks: 'kept copies are never written to disk',
-    file: 'store/local/kept-copies.ts',
+    file: 'store/sync/local/kept-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
     replace: 'void value'
   },
   {
     name: 'empty-list-by-guess',
     breaks: 'offline, a list that was never read is shown as empty',
-    file: 'store/local/stored-view.ts',
+    file: 'store/sync/local/stored-view.ts',
     find: 'items.length > 0 || hasWritten',
     replace: 'items.length >= 0 || hasWritten',
     foundBy: 'simulated/scenarios/offline-lists.test.ts'
@@ -1117,7 +1117,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'stale-replica-trusted',
     breaks: 'an owner stores no kept copy although its replica is stale',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'if (isInReplica && record',
     replace: 'if (record',
     foundBy: 'simulated/scenarios/offline-lists.test.ts'
@@ -1125,7 +1125,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'deletes-pile-up',
     breaks: 'concurrent deletes fill a key',
-    file: 'protocol/replica/replica-operation.ts',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'dots.length < tombstoneSiblingsMax',
     replace: 'dots.length >= 0',
     foundBy: 'simulated/scenarios/callers-habits.test.ts'
@@ -1133,7 +1133,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'late-replies-not-measured',
     breaks: 'a timeout that is too short for a link never grows',
-    file: 'protocol/membership/reply-times.ts',
+    file: 'dynamo/protocol/membership/reply-times.ts',
     find: 'this.#givenUp.set(id, sentAtMs)',
     replace: 'void id',
     foundBy: 'simulated/scenarios/slow-links.test.ts'

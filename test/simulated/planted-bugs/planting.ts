@@ -70,12 +70,12 @@ function replaceOnce(folder: string, { name, file, find, replace }: PlantedBug):
  * Only the protocol and what it imports are compiled, since the whole takes too long for each bug.
  */
 export function compilerErrors({ folder }: Planting, { file }: PlantedBug): string {
-  if (!/^(core|ports|protocol)\//.test(file)) return ''
+  if (!file.startsWith('dynamo/')) return ''
   const compiler = join(projectFolder, 'node_modules', '@typescript', 'native', 'bin', 'tsc')
   const options = ['--noEmit', '--noUnusedLocals', 'false', '--noUnusedParameters', 'false']
   const { status, stdout } = spawnSync(
     process.execPath,
-    [compiler, '-p', join(folder, 'src', 'protocol'), ...options],
+    [compiler, '-p', join(folder, 'src', 'dynamo', 'protocol'), ...options],
     {
       encoding: 'utf8'
     }

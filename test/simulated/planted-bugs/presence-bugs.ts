@@ -8,7 +8,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'lost-host-does-not-fade',
     breaks: 'everybody blinks out when the host is lost',
-    file: 'protocol/presence/roster.ts',
+    file: 'dynamo/protocol/presence/roster.ts',
     find: 'if (source.size === 0) this.close(source)',
     replace: 'if (source.size >= 0) this.close(source)',
     foundBy
@@ -16,7 +16,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'older-stay-wins',
     breaks: 'an earlier host brings back a state, or a visitor that has left',
-    file: 'protocol/presence/roster.ts',
+    file: 'dynamo/protocol/presence/roster.ts',
     find: 'entry.version > other.version',
     replace: 'entry.version < other.version',
     foundBy
@@ -24,7 +24,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'stay-named-without-peer',
     breaks: 'a visitor takes the place of another peer’s',
-    file: 'protocol/presence/hosted-room.ts',
+    file: 'dynamo/protocol/presence/hosted-room.ts',
     find: 'const name = nameOf(peer, id)',
     replace:
       'const name = [...this.#leases.keys()].find(each => each.endsWith(id)) ?? nameOf(peer, id)',
@@ -33,7 +33,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'hosts-relay-relayed',
     breaks: 'two hosts keep a vanished visitor for each other',
-    file: 'protocol/presence/room-link.ts',
+    file: 'dynamo/protocol/presence/room-link.ts',
     find: 'version > 0 && !(isHost && isRelayed)',
     replace: 'version > 0',
     foundBy
@@ -41,7 +41,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'host-does-not-follow-back',
     breaks: 'the visitors of the first host do not see those of the second',
-    file: 'protocol/presence/hosted-room.ts',
+    file: 'dynamo/protocol/presence/hosted-room.ts',
     find: '...readers.filter(({ isHost }) => isHost).map(({ peer }) => peer)',
     replace: '...[]',
     foundBy
@@ -49,7 +49,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'visitor-stays-at-worse-host',
     breaks: 'visitors that have chosen different hosts never meet again',
-    file: 'protocol/presence/visited-room.ts',
+    file: 'dynamo/protocol/presence/visited-room.ts',
     find: 'if (host === this.#link?.host) return',
     replace:
       'if (this.#link !== undefined && (host === this.#link.host || candidates.includes(this.#link.host))) return',
@@ -58,7 +58,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'lost-batch-unnoticed',
     breaks: 'a visitor that has missed the last batch shows old states',
-    file: 'protocol/presence/room-link.ts',
+    file: 'dynamo/protocol/presence/room-link.ts',
     find: 'hostVersion > this.#version',
     replace: 'hostVersion < 0',
     foundBy
@@ -66,7 +66,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'batches-queue-up',
     breaks: 'a slow visitor is sent every batch',
-    file: 'protocol/presence/room-readers.ts',
+    file: 'dynamo/protocol/presence/room-readers.ts',
     find: '>= flow.window',
     replace: '>= flow.window * 1000',
     foundBy
@@ -74,7 +74,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'batch-without-grant',
     breaks: 'a visitor whose ticket has shrunk still gets states',
-    file: 'protocol/presence/room-readers.ts',
+    file: 'dynamo/protocol/presence/room-readers.ts',
     find: ' || !this.parts.mayRead(reader.peer)',
     replace: '',
     foundBy
@@ -82,7 +82,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'frozen-tab-renewed',
     breaks: 'a closed tab stays in the room twice as long',
-    file: 'protocol/presence/visited-room.ts',
+    file: 'dynamo/protocol/presence/visited-room.ts',
     find: '!this.#isStale(own)',
     replace: 'true',
     foundBy
@@ -90,7 +90,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'ended-leases-untold',
     breaks: 'a visitor that has vanished is shown for ever',
-    file: 'protocol/presence/room-log.ts',
+    file: 'dynamo/protocol/presence/room-log.ts',
     find: '[...gone, ...entries]',
     replace: '[...gone.slice(0, 0), ...entries]',
     foundBy: underFaults
@@ -98,7 +98,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'forgotten-copy-kept',
     breaks: 'a visitor whose host has forgotten it never enters again',
-    file: 'protocol/presence/room-link.ts',
+    file: 'dynamo/protocol/presence/room-link.ts',
     find: "if (status === 'not-owner') {",
     replace: "if (status === 'failed') {",
     foundBy
@@ -106,7 +106,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'clients-told-once',
     breaks: 'a client that misses one message has an old ring for a minute',
-    file: 'protocol/membership/client-news.ts',
+    file: 'dynamo/protocol/membership/client-news.ts',
     find: 'const tellings = 3',
     replace: 'const tellings = 1',
     foundBy: 'simulated/scenarios/client-traffic.test.ts'

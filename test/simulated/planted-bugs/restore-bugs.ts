@@ -7,7 +7,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'number-does-not-wait-for-the-bucket',
     breaks: 'a new machine gives an invoice number again',
-    file: 'bindings/agree/agree.ts',
+    file: 'app/agree/agree.ts',
     find: 'saved(proposals.length > 0)',
     replace: 'saved(false)',
     day: true,
@@ -17,7 +17,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'verification-overlooks-lost-objects',
     breaks: 'a backup says "ok", and cannot be restored',
-    file: 'store/stream/upkeep.ts',
+    file: 'store/backup/upkeep.ts',
     find: 'stream.id === id && this.#isWhole(stream, last)',
     replace: 'stream.id === id || this.#isWhole(stream, last)',
     day: true,
@@ -27,7 +27,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'fence-relies-on-conditional-writes',
     breaks: 'a thawed machine overwrites the pieces of its successor',
-    file: 'store/stream/sealed-bucket.ts',
+    file: 'store/backup/sealed-bucket.ts',
     find: 'return (await this.bucket.read(pieceName(stream, number + 1))) === undefined',
     replace: 'return true',
     day: true,
@@ -37,7 +37,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'apply-does-not-wait-for-the-bucket',
     breaks: 'an action that has sent its mail is decided anew',
-    file: 'bindings/actions/action-run.ts',
+    file: 'app/actions/action-run.ts',
     find: 'await backedUp(parts.peer)',
     replace: '',
     foundBy: 'simulated/rules/backed-up.test.ts'
@@ -45,7 +45,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'answer-does-not-wait-for-the-bucket',
     breaks: 'an answered action sends its mail again',
-    file: 'bindings/actions/action-run.ts',
+    file: 'app/actions/action-run.ts',
     find: 'await backedUp(peer)',
     replace: '',
     foundBy: 'simulated/rules/backed-up.test.ts'
@@ -53,7 +53,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'spare-copies-are-not-checked',
     breaks: 'the last second is lost where no screen shows it',
-    file: 'store/outbox/restore-check.ts',
+    file: 'store/sync/outbox/restore-check.ts',
     find: 'sender.verifySpareCopies()',
     replace: '',
     foundBy
@@ -61,7 +61,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'vanished-team-is-not-listed',
     breaks: 'the work in a team that a restore has taken goes without a word',
-    file: 'store/outbox/restore-check.ts',
+    file: 'store/sync/outbox/restore-check.ts',
     find: 'this.#outbox.delivered.missingAtOwners(entry, receipt)',
     replace: '',
     foundBy
@@ -69,7 +69,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'lost-action-is-not-listed',
     breaks: 'an answered action goes with the backup, without a word',
-    file: 'store/outbox/kept-actions.ts',
+    file: 'store/sync/outbox/kept-actions.ts',
     find: 'lost.length > 0',
     replace: 'lost.length < 0',
     foundBy
@@ -77,7 +77,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'action-overtakes-resent-writes',
     breaks: 'an action is decided before the lost writes that it needs are back',
-    file: 'store/outbox/waiting-actions.ts',
+    file: 'store/sync/outbox/waiting-actions.ts',
     find: 'if (this.isPaused) return true',
     replace: '',
     foundBy
@@ -85,7 +85,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'spare-copy-forgets-other-writers',
     breaks: 'a history gives the lost edit of one user to the user whose write brings it back',
-    file: 'store/outbox/entry.ts',
+    file: 'store/sync/outbox/entry.ts',
     find: 'lasts.length > 0',
     replace: 'lasts.length < 0',
     foundBy: 'simulated/scenarios/resent-order.test.ts'
@@ -93,7 +93,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'resent-write-forgets-its-dot',
     breaks: 'what was added and removed after the backup is back',
-    file: 'store/outbox/delivered-writes.ts',
+    file: 'store/sync/outbox/delivered-writes.ts',
     find: 'entry.nameFormerDot(receipt.dot)',
     replace: '',
     foundBy: 'simulated/scenarios/resent-order.test.ts'

@@ -11,7 +11,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'restored-action-stays-held',
     breaks: "an action from a lost device's backup waits for that device for ever",
-    file: 'bindings/actions/inbox-value.ts',
+    file: 'app/actions/inbox-value.ts',
     find: 'held?.length === 0',
     replace: 'held?.length === -1',
     foundBy: 'simulated/rules/order.test.ts'
@@ -19,7 +19,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'unchanged-update-has-no-record',
     breaks: 'an update that changed nothing is made again, to what others have written since',
-    file: 'bindings/actions/steps.ts',
+    file: 'app/actions/steps.ts',
     find: '(await write()) === undefined',
     replace: '(await write()) === null',
     foundBy: 'simulated/rules/once.test.ts'
@@ -27,7 +27,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'agree-ignores-higher-promise',
     breaks: 'two callers of agree both win',
-    file: 'bindings/agree/paxos.ts',
+    file: 'app/agree/paxos.ts',
     find: 'compare(reading.state.promised, state.promised) === 0',
     replace: 'compare(reading.state.promised, state.promised) >= 0',
     foundBy
@@ -35,7 +35,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'agree-forgets-its-own-proposal',
     breaks: 'a call of agree takes effect twice',
-    file: 'bindings/agree/agree.ts',
+    file: 'app/agree/agree.ts',
     find: 'takenOf(proposals, lineage)\n',
     replace: 'takenOf([], lineage)\n',
     foundBy
@@ -43,7 +43,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'sign-up-does-not-fence-its-rival',
     breaks: 'two users get one address',
-    file: 'bindings/accounts/tables.ts',
+    file: 'integrations/better-auth/tables.ts',
     find: 'id !== row.id && hasThem((await other.fence())?.row)',
     replace: 'id > row.id && hasThem((await other.read())?.row)',
     foundBy: 'simulated/accounts/accounts.test.ts'
@@ -51,7 +51,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'deleted-row-has-no-ballot',
     breaks: 'a used token or an ended login comes back',
-    file: 'bindings/accounts/register.ts',
+    file: 'integrations/better-auth/register.ts',
     find: 'if (expiresAt !== undefined) return []',
     replace: 'if (expiresAt !== 0) return []',
     foundBy: 'nodejs/accounts/late-writes.test.ts'
@@ -59,7 +59,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'one-clock-expires',
     breaks: 'a server with a wrong date deletes values that have not expired',
-    file: 'protocol/membership/server-clocks.ts',
+    file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'leadMs < toleranceMs ? wallMs : wallMs - leadMs',
     replace: 'wallMs + 0 * leadMs',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -67,7 +67,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'refused-row-keeps-the-old-one',
     breaks: 'a derived list goes on showing what its source no longer has',
-    file: 'bindings/derive/deriver.ts',
+    file: 'app/derive/deriver.ts',
     find: 'if (instead === undefined) wanted.delete(id)',
     replace: 'if (instead === undefined) return',
     foundBy: 'unit/bindings/derive.test.ts'
@@ -75,7 +75,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'agree-counts-fallbacks',
     breaks: 'both sides of a partition agree on a value of their own',
-    file: 'bindings/agree/paxos.ts',
+    file: 'app/agree/paxos.ts',
     find: 'read: { r: count, sloppy: false }, write: { w: count, sloppy: false }',
     replace:
       'read: { r: count, sloppy: true as never }, write: { w: count, sloppy: true as never }',
@@ -84,7 +84,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'agree-trusts-tabs',
     breaks: 'a promise is evicted with the tab that holds it',
-    file: 'bindings/agree/paxos.ts',
+    file: 'app/agree/paxos.ts',
     find: '!durable && owners.includes(peerId)',
     replace: '!durable && owners.includes(peerId) && false',
     foundBy
@@ -92,7 +92,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-decided-again',
     breaks: 'a user is told of a refusal although the action was done',
-    file: 'bindings/actions/action-run.ts',
+    file: 'app/actions/action-run.ts',
     find: 'if (agreed !== undefined) return',
     replace: 'if (agreed !== undefined && rounds < 0) return',
     foundBy
@@ -100,7 +100,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-step-without-id',
     breaks: 'a repeated step counts twice',
-    file: 'bindings/actions/steps.ts',
+    file: 'app/actions/steps.ts',
     find: '.read, ...step }',
     replace: '.read, w: step.w }',
     foundBy
@@ -108,7 +108,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-copy-ignored',
     breaks: 'a withdrawn action stays half done',
-    file: 'bindings/actions/back-end.ts',
+    file: 'app/actions/back-end.ts',
     find: 'queue => queue.setCopy(item, entry)',
     replace: '() => entry',
     foundBy
@@ -116,7 +116,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'refused-action-keeps-claim',
     breaks: 'nobody gets what a refused action has claimed',
-    file: 'bindings/actions/claims.ts',
+    file: 'app/actions/claims.ts',
     find: 'decision.refusal === undefined && decision.claims.includes(claim)',
     replace: 'decision.refusal !== undefined || decision.claims.includes(claim)',
     foundBy
@@ -124,7 +124,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'release-empties-claim',
     breaks: 'a stalled attempt takes back a claim that has been released',
-    file: 'bindings/actions/claims.ts',
+    file: 'app/actions/claims.ts',
     find: "await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })",
     replace: 'await this.#change(claim, old => (old === holder ? undefined : old))',
     foundBy: foundByMishap
@@ -132,7 +132,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'release-is-not-exclusive',
     breaks: 'two actions cancel one booking',
-    file: 'bindings/actions/deciding.ts',
+    file: 'app/actions/deciding.ts',
     find: ' || !(await take(rightToRelease(claim, holder)))',
     replace: '',
     foundBy
@@ -140,7 +140,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'release-frees-any-holder',
     breaks: 'a late cancellation frees the next booking',
-    file: 'bindings/actions/claims.ts',
+    file: 'app/actions/claims.ts',
     find: 'holder?.endsWith(`:${id}`) === true',
     replace: 'holder !== undefined',
     foundBy
@@ -148,7 +148,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'step-follows-failed-step',
     breaks: 'a step that apply tries again counts twice',
-    file: 'bindings/actions/begun-calls.ts',
+    file: 'app/actions/begun-calls.ts',
     find: 'if (this.#failed !== undefined) return this.#failed',
     replace: '',
     foundBy: foundByMishap
@@ -156,7 +156,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'crashes-are-not-counted',
     breaks: 'one action crashes all back ends for ever',
-    file: 'bindings/actions/deciding.ts',
+    file: 'app/actions/deciding.ts',
     find: 'rounds <= roundsWithoutNotes',
     replace: 'rounds <= Infinity',
     foundBy: foundByMishap
@@ -164,7 +164,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'slow-decide-counts-as-crash',
     breaks: 'an action is refused because many back ends are deciding it',
-    file: 'bindings/actions/deciding.ts',
+    file: 'app/actions/deciding.ts',
     find: 'history.unendedSinceMs > actionStepMsMax',
     replace: 'history.unendedSinceMs >= 0',
     foundBy: foundByMishap
@@ -172,7 +172,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'answer-before-effect',
     breaks: 'the screen falls back to the old value after an answer',
-    file: 'bindings/actions/answers.ts',
+    file: 'app/actions/answers.ts',
     find: 'value.changed.length === 0',
     replace: 'value.changed.length >= 0',
     foundBy: 'simulated/rules/order.test.ts'
@@ -180,7 +180,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-applied-by-new-name',
     breaks: 'a page that renames a running action gets the steps of another',
-    file: 'bindings/actions/action-run.ts',
+    file: 'app/actions/action-run.ts',
     find: 'definitions.get(nameOf(decision))',
     replace: 'definitions.get(this.action.name)',
     foundBy: foundByTrap
@@ -188,7 +188,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-step-deletes-first',
     breaks: 'the entry forgets its steps, so a late repetition undoes a removal',
-    file: 'bindings/actions/steps.ts',
+    file: 'app/actions/steps.ts',
     find: 'collection.update(id, change, options)',
     replace: 'collection.delete(id).then(() => collection.update(id, change, options))',
     foundBy: foundByTrap
@@ -196,7 +196,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-trimmed-at-each-answer',
     breaks: 'a backlog uploads its inbox once for each answer',
-    file: 'bindings/actions/page.ts',
+    file: 'app/actions/page.ts',
     find: '!this.#isWorthRemoving(accepted)',
     replace: 'accepted.length === 0',
     foundBy: foundByTrap
@@ -204,7 +204,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-never-trimmed',
     breaks: 'answered actions fill the inbox',
-    file: 'bindings/actions/page.ts',
+    file: 'app/actions/page.ts',
     find: '!this.#isWorthRemoving(accepted)',
     replace: 'accepted.length > 0',
     foundBy: foundByTrap
@@ -212,7 +212,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-trimmed-of-waiting',
     breaks: 'trimming drops actions that have no answer',
-    file: 'bindings/actions/page.ts',
+    file: 'app/actions/page.ts',
     find: 'new Set(accepted.map(({ id }) => id))',
     replace: 'new Set(stored.map(({ id }) => id))',
     foundBy: foundByTrap
@@ -220,7 +220,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-trimmed-of-refusals',
     breaks: 'a refusal is gone before it is dismissed',
-    file: 'bindings/actions/page.ts',
+    file: 'app/actions/page.ts',
     find: 'answer !== undefined && answer.refusal === undefined',
     replace: 'answer !== undefined',
     foundBy: foundByTrap
@@ -228,7 +228,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-grant-covers-more',
     breaks: 'a device writes inboxes whose ids continue its own',
-    file: 'support/action-keys.ts',
+    file: 'store/support/action-keys.ts',
     find: 'sender], exact: true, read',
     replace: 'sender], read',
     foundBy: 'unit/bindings/actions.test.ts'
@@ -236,7 +236,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-mail-key-changes',
     breaks: 'a repeated step sends its email again',
-    file: 'bindings/actions/steps.ts',
+    file: 'app/actions/steps.ts',
     find: 'name => this.#optionsOf(name)',
     replace: 'name => this.#optionsOf(name, this.#parts.surroundings.monotonicMs())',
     foundBy
@@ -244,7 +244,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'action-decided-without-end',
     breaks: 'an action whose decide keeps throwing holds up its device',
-    file: 'bindings/actions/deciding.ts',
+    file: 'app/actions/deciding.ts',
     find: 'history.decideFailures += 1',
     replace: 'history.decideFailures += 0',
     foundBy
@@ -252,7 +252,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'unknown-action-refused-at-once',
     breaks: 'an action is refused while the back end that knows it is starting',
-    file: 'bindings/actions/deciding.ts',
+    file: 'app/actions/deciding.ts',
     find: 'const unknownWaitMs = 300_000',
     replace: 'const unknownWaitMs = 0',
     foundBy
@@ -260,7 +260,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'slow-runner-counts-as-gone',
     breaks: 'two healthy back ends both send a slow mail',
-    file: 'bindings/actions/room.ts',
+    file: 'app/actions/room.ts',
     find: 'if (this.#present.has(id)) return Infinity',
     replace: '',
     foundBy
@@ -268,7 +268,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'stop-leaves-the-room-first',
     breaks: 'a deploy runs an action twice',
-    file: 'bindings/actions/back-end.ts',
+    file: 'app/actions/back-end.ts',
     find: '    await Promise.all(this.#drains)\n',
     replace: '',
     foundBy: foundByOnce
@@ -276,7 +276,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'step-is-not-recorded',
     breaks: 'each failure of a later line sends the mail again',
-    file: 'bindings/actions/steps.ts',
+    file: 'app/actions/steps.ts',
     find: 'stored ?? unrecorded.get(key)',
     replace: 'undefined',
     foundBy
@@ -284,7 +284,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'restore-pauses-nobody',
     breaks: 'a restore runs done actions again',
-    file: 'store/device/restore-pause.ts',
+    file: 'store/sync/device/restore-pause.ts',
     find: 'if (isDue) {',
     replace: 'if (isDue && nowMs < 0) {',
     foundBy: foundByOnce
@@ -292,7 +292,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'unseen-answer-expires',
     breaks: 'a device that returns after months has its payment made again',
-    file: 'bindings/actions/tidying.ts',
+    file: 'app/actions/tidying.ts',
     find: '.filter(\n      id => listed?.has(id) !== true\n    )',
     replace: '',
     foundBy: foundByKeeping
@@ -300,7 +300,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'stubs-win-a-merge',
     breaks: 'a refusal that was dismissed offline comes back',
-    file: 'bindings/actions/inbox-value.ts',
+    file: 'app/actions/inbox-value.ts',
     find: 'others.length > 0 ? others : lists',
     replace: 'lists',
     foundBy: foundByKeeping
@@ -308,7 +308,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'derive-trusts-its-rows',
     breaks: 'a row that somebody else has written stays wrong',
-    file: 'bindings/derive/deriver.ts',
+    file: 'app/derive/deriver.ts',
     find: 'for (const id of ids) this.#doubt(group, id)',
     replace: 'void ids',
     foundBy: 'unit/bindings/derive.test.ts'

@@ -5,7 +5,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'removal-ends-no-ticket',
     breaks: 'a removed member goes on with her old ticket',
-    file: 'bindings/teams/memberships.ts',
+    file: 'app/members/memberships.ts',
     find: '[ofUser, renew, saved, ofTeam]',
     replace: '[ofUser, saved, ofTeam]',
     check: 'NO-RIGHT'
@@ -13,7 +13,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'restore-ends-no-ticket',
     breaks: 'a ticket from before a restore opens a team whose list does not show its user',
-    file: 'store/operations/earlier-tickets.ts',
+    file: 'store/peer/operations/earlier-tickets.ts',
     find: 'atMs > 0) driver',
     replace: 'atMs < 0) driver',
     foundBy: 'nodejs/teams/crashes.test.ts'
@@ -21,7 +21,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'ending-is-not-checked',
     breaks: 'a grant for own entries writes those of others',
-    file: 'core/members/grants.ts',
+    file: 'dynamo/core/members/grants.ts',
     find: 'isOwn(key, grant.ending))',
     replace: 'isOwn(key, grant.ending) || key.length > 0)',
     check: 'FORGED'
@@ -29,7 +29,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'edit-proves-its-own-author',
     breaks: "a member edits another's text, by an edit whose own id ends in her name",
-    file: 'core/document-log.ts',
+    file: 'dynamo/core/document-log.ts',
     find: '  const document = documentOf(key)\n  return document && partsOf(document)?.[1]',
     replace:
       '  const document = item?.includes(0x7e) === true ? key : documentOf(key)\n  return document && partsOf(document)?.[1]',
@@ -38,7 +38,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'last-admin-may-go',
     breaks: 'a team is left without an admin',
-    file: 'bindings/teams/roster.ts',
+    file: 'app/members/roster.ts',
     find: 'hasAdmin(before) && !hasAdmin(after)',
     replace: '!hasAdmin(before) && !hasAdmin(after)',
     check: 'NO-ADMIN'
@@ -46,7 +46,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'writer-gets-no-grant',
     breaks: 'a page draws a button that is refused',
-    file: 'bindings/teams/grants.ts',
+    file: 'app/members/grants.ts',
     find: "access !== 'read' &&",
     replace: "access === 'own' &&",
     check: 'DENIED'
@@ -54,7 +54,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'erasing-leaves-lists',
     breaks: 'the entries of a deleted team stay',
-    file: 'bindings/teams/erasing.ts',
+    file: 'app/members/erasing.ts',
     find: 'await peer.deleteList(list, options)',
     replace: 'void list',
     check: 'NOT-ERASED'
@@ -62,7 +62,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'restore-keeps-the-generation',
     breaks: 'a restore gives a founder a generation that had ended',
-    file: 'bindings/teams/team-server.ts',
+    file: 'app/teams/team-server.ts',
     find: 'restoredMs > 0 ?',
     replace: 'restoredMs < 0 ?',
     foundBy: 'nodejs/teams/crashes.test.ts'
@@ -70,7 +70,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'login-forgets-the-generation',
     breaks: 'only the login that ends a generation gives the new one',
-    file: 'bindings/teams/team-server.ts',
+    file: 'app/teams/team-server.ts',
     find: 'ended < present ? present :',
     replace: 'ended < present ? 0 :',
     check: 'FALLEN'
@@ -78,7 +78,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'cut-off-call-stays-half-done',
     breaks: 'a back end is killed in its own call, and the lists never say what the roster says',
-    file: 'bindings/teams/unsettled.ts',
+    file: 'app/members/unsettled.ts',
     find: 'memberships.settleAll(team)',
     replace: 'Promise.resolve(void team)',
     foundBy: 'simulated/bindings/teams.test.ts'
@@ -86,7 +86,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'loss-skips-the-own-list',
     breaks: 'a removed member keeps the team in her list',
-    file: 'bindings/teams/memberships.ts',
+    file: 'app/members/memberships.ts',
     find: '[ofUser, renew, saved, ofTeam]',
     replace: '[renew, saved, ofTeam]',
     check: 'DISAGREE'
@@ -94,7 +94,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'login-needs-a-new-generation',
     breaks: 'after a restore, nobody can log in to a full server',
-    file: 'bindings/teams/team-server.ts',
+    file: 'app/teams/team-server.ts',
     find: "['ERR_QUOTA', 'ERR_MAX_KEYS']",
     replace: "['ERR_MAX_KEYS']",
     foundBy: 'simulated/bindings/teams.test.ts'

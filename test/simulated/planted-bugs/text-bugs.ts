@@ -7,7 +7,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'typing-waits-for-owners',
     breaks: 'an edit waits in memory for the owners, and a crash loses it',
-    file: 'bindings/yjs/saver.ts',
+    file: 'integrations/yjs/saver.ts',
     find: 'if (this.#edits.length === 0) return',
     replace:
       "if (this.#edits.length === 0 || this.#parts.peer.sync().snapshot() === 'saved here') return",
@@ -16,7 +16,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'refused-text-not-kept',
     breaks: 'an expired login loses typed text',
-    file: 'store/requests/write.ts',
+    file: 'store/sync/requests/write.ts',
     find: 'if (!isKeptIfRefused) this',
     replace: 'this',
     foundBy
@@ -24,7 +24,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'kept-text-counts-as-caught-up',
     breaks: 'an app takes a stale copy for the current one',
-    file: 'bindings/yjs/doc-sync.ts',
+    file: 'integrations/yjs/doc-sync.ts',
     find: 'if (!this.#reader.isCurrent) await',
     replace: 'if (!this.#reader.isLoaded) await',
     foundBy
@@ -32,7 +32,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'deleted-edition-counts',
     breaks: 'a document whose key was deleted or has expired comes back',
-    file: 'bindings/yjs/editions.ts',
+    file: 'integrations/yjs/editions.ts',
     find: ': hasEdition(editions, name.edition)',
     replace: ': true',
     foundBy
@@ -40,7 +40,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'offline-edit-not-whole',
     breaks: 'an offline edit of a small document loses to a delete',
-    file: 'bindings/yjs/edits.ts',
+    file: 'integrations/yjs/edits.ts',
     find: '<= wholeBytesMax',
     replace: '< 0 * wholeBytesMax',
     foundBy
@@ -48,7 +48,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'open-doc-mends-nothing',
     breaks: 'an open document stays broken after its edit has met a delete',
-    file: 'bindings/yjs/edits.ts',
+    file: 'integrations/yjs/edits.ts',
     find: 'isDocWhole && listing.isListed &&',
     replace: 'isDocWhole && listing.isDeleted &&',
     foundBy: 'simulated/bindings/yjs.test.ts'
@@ -56,7 +56,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'stranded-edit-not-told',
     breaks: 'an edit that has lost to a delete vanishes in silence',
-    file: 'bindings/yjs/edits.ts',
+    file: 'integrations/yjs/edits.ts',
     find: "else failures.began('stranded edits', error)",
     replace: '',
     foundBy
@@ -64,7 +64,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'closing-undoes-own-delete',
     breaks: 'a document comes back that its user has deleted just after the last letter',
-    file: 'bindings/yjs/edits.ts',
+    file: 'integrations/yjs/edits.ts',
     find: 'listing.renewInTurn()',
     replace: 'listing.renew()',
     foundBy: 'simulated/bindings/yjs.test.ts'
@@ -72,7 +72,7 @@ export const textBugs: readonly PlantedBug[] = [
   {
     name: 'an-item-for-each-letter',
     breaks: 'typing costs a key for each letter',
-    file: 'bindings/yjs/saver.ts',
+    file: 'integrations/yjs/saver.ts',
     find: '&& savesLeft > 0',
     replace: '&& savesLeft < 0',
     foundBy

@@ -12,7 +12,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'owner-does-not-confirm',
     breaks: "a server's own write leaves its watch if the feed is late",
-    file: 'store/outbox/acknowledgements.ts',
+    file: 'store/sync/outbox/acknowledgements.ts',
     find: 'if (!isRepetition) this.#steps.confirm(',
     replace: 'if (!isRepetition && !this.#parts.options.durable) this.#steps.confirm(',
     foundBy: 'simulated/scenarios/watching.test.ts'
@@ -20,7 +20,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'rendered-write-outranks-delete',
     breaks: 'an entry that was deleted offline is back among the rendered rows',
-    file: 'store/mirror/rendered-subject.ts',
+    file: 'store/peer/mirror/rendered-subject.ts',
     find: '!covers(record.context, parseDot(dot))',
     replace: '!covers(emptyRecord.context, parseDot(dot))',
     foundBy: rendered
@@ -28,7 +28,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'rendered-edit-replaces-copy',
     breaks: 'an edit of rendered rows erases a write that the back end had missed',
-    file: 'store/collections/entry-write.ts',
+    file: 'store/peer/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
     replace: 'leavingOut(plan.seen, [])',
     foundBy: rendered
@@ -36,7 +36,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'new-item-outdates-nothing',
     breaks: 'offline, a list with a hole before its newest item is called whole',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'if (!isInReplica) this.kept.noteArrival',
     replace: 'if (isInReplica) this.kept.noteArrival',
     foundBy: wholeLists
@@ -44,7 +44,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'two-moments-are-one',
     breaks: 'parts of a list from two contacts are called one whole',
-    file: 'store/local/kept-rows.ts',
+    file: 'store/sync/local/kept-rows.ts',
     find: '.filter(({ from, before }) => from < before)',
     replace: '.map((span, _, all) => (all.length > 1 ? spanOf({ list }) : span))',
     foundBy: wholeLists
@@ -52,7 +52,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'download-is-whole-at-once',
     breaks: 'the first pages of a download are called whole',
-    file: 'store/watch/list-follower.ts',
+    file: 'store/sync/watch/list-follower.ts',
     find: '(isCurrent || check !== undefined)',
     replace: '(isCurrent || check !== null)',
     foundBy: keepingOffline
@@ -60,7 +60,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'download-starts-over',
     breaks: 'a cursor in the middle of a reset is not resumed',
-    file: 'protocol/feed/cursor.ts',
+    file: 'dynamo/protocol/feed/cursor.ts',
     find: 'last.length > 0 &&',
     replace: 'last.length < 0 &&',
     foundBy: keepingOffline
@@ -68,7 +68,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'window-starts-over',
     breaks: 'a long window is read from its start after each break',
-    file: 'store/watch/list-follower.ts',
+    file: 'store/sync/watch/list-follower.ts',
     find: '? [] : this.downloaded',
     replace: '? [] : this.#outdated',
     foundBy: keepingOffline
@@ -76,7 +76,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'replica-of-a-device-is-whole',
     breaks: 'a device that owns a list has missed some items, and calls it whole',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'return !options.durable &&',
     replace: 'return options.durable &&',
     foundBy: keepingOffline
@@ -84,7 +84,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'stopping-peer-evicts',
     breaks: 'the last read of a peer that stops pushes an offline list out',
-    file: 'store/watch/fetched-list.ts',
+    file: 'store/sync/watch/fetched-list.ts',
     find: 'this.#following?.abort()',
     replace: 'this.#following = void this.#following?.abort()',
     foundBy: keepingOffline
@@ -92,7 +92,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'page-is-merged',
     breaks: 'after a reap, a page brings the old value back as a sibling',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'else if (!isEarlier) this.#setConfirmed(item, record)',
     replace: 'else if (!isEarlier) this.#setConfirmed(item, mergeRecords(item.record, record))',
     foundBy
@@ -100,7 +100,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'absence-corrects-nothing',
     breaks: 'a watch keeps a value whose delete the owners have forgotten',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: "(order === 'newer' && record.siblings.length > 0)\n",
     replace: "order === 'newer'\n",
     foundBy
@@ -108,7 +108,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'check-is-ignored',
     breaks: 'a kept list that differs from its cursor stays wrong',
-    file: 'store/watch/list-follower.ts',
+    file: 'store/sync/watch/list-follower.ts',
     find: 'this.#ownersCheck === this.watched.items.check',
     replace: 'this.#ownersCheck >= 0',
     foundBy
@@ -116,7 +116,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'reset-removes-nothing',
     breaks: 'an item that a reset does not name stays',
-    file: 'store/watch/list-follower.ts',
+    file: 'store/sync/watch/list-follower.ts',
     find: 'name => listed.has(name))',
     replace: 'name => listed.has(name) || true)',
     foundBy
@@ -124,7 +124,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'lost-write-stays-shown',
     breaks: 'a write that all owners have lost is shown for ever',
-    file: 'store/watch/mismatches.ts',
+    file: 'store/sync/watch/mismatches.ts',
     find: 'items().replace(key, found.confirmed)',
     replace: 'items().mergeWrites(key, found.confirmed)',
     foundBy
@@ -132,7 +132,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'absent-owner-is-overruled',
     breaks: 'a write leaves the screen while the only server that has it is away',
-    file: 'store/watch/mismatches.ts',
+    file: 'store/sync/watch/mismatches.ts',
     find: 'protocol.owners(key)',
     replace: 'protocol.countedOwners(key)',
     foundBy
@@ -140,7 +140,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'window-skips-its-owner',
     breaks: 'a window never shows a write that the followed owner had before the others',
-    file: 'store/watch/watch-reads.ts',
+    file: 'store/sync/watch/watch-reads.ts',
     find: 'owner === undefined || replied.includes(owner)',
     replace: 'owner === undefined || replied.length > 0',
     foundBy
@@ -148,7 +148,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'part-is-whole',
     breaks: 'offline, a part of a list is said to be all of it',
-    file: 'store/requests/ranges.ts',
+    file: 'store/sync/requests/ranges.ts',
     find: 'markComplete(reading.next)',
     replace: 'markComplete(undefined)',
     foundBy
@@ -156,7 +156,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'damaged-list-is-whole',
     breaks: 'a list with a damaged row keeps its mark and its cursor',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'kept.forgetDamaged(keyOfRow(row))',
     replace: 'kept.forget(keyOfRow(row))',
     foundBy
@@ -164,7 +164,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'overdue-sibling-revived',
     breaks: 'a late edit brings an overdue value back into a new one',
-    file: 'core/versions/overdue.ts',
+    file: 'dynamo/core/versions/overdue.ts',
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
     foundBy: 'simulated/scenarios/expiry.test.ts'
@@ -172,7 +172,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'overdue-stays-live',
     breaks: 'offline, a live view keeps a value after its time',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'isGone ? forgetAtMs : this.#expiryMs(record, shown)',
     replace: 'isGone ? forgetAtMs : Infinity',
     foundBy
@@ -181,7 +181,7 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'kept-copy-is-no-echo',
     breaks:
       'after a reload, an own write that is not acknowledged yet comes back beside its delete',
-    file: 'store/outbox/entries.ts',
+    file: 'store/sync/outbox/entries.ts',
     find: 'entry.noteEcho(confirmed)',
     replace: 'void confirmed',
     foundBy
@@ -189,7 +189,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'cursor-before-its-page',
     breaks: 'a cursor is stored before all rows of its page are',
-    file: 'store/local/kept-writes.ts',
+    file: 'store/sync/local/kept-writes.ts',
     find: 'rows.length === this.#rows.size',
     replace: 'rows.length <= this.#rows.size',
     foundBy: onDisk
@@ -197,7 +197,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
-    file: 'store/local/kept-copies.ts',
+    file: 'store/sync/local/kept-copies.ts',
     find: 'this.items(list)) this.forget(fromMapKey(item))',
     replace: 'this.items(list)) this.invalidateListOf(fromMapKey(item))',
     foundBy: onDisk
@@ -205,7 +205,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'kept-copy-goes-too-soon',
     breaks: 'a device forgets what it has shown, because its replica has got another write',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'hasAll(await this.stored.replica(key), copy)',
     replace: 'copy.siblings.length >= 0',
     foundBy
@@ -213,7 +213,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'read-passes-the-list-by',
     breaks: 'an edit is made to less than a kept list shows',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: 'const confirmed = inMemory ?? answer',
     replace: 'const confirmed = this.#inMemory(key) ?? (inMemory && answer) ?? answer',
     foundBy: 'simulated/scenarios/edits-at-once.test.ts'
@@ -221,7 +221,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'hidden-value-shows-again',
     breaks: 'a value comes back beside its successor when a page no longer names it',
-    file: 'store/watch/watched-items.ts',
+    file: 'store/sync/watch/watched-items.ts',
     find: 'withHiddenWritesNamed(record, item.record)',
     replace: 'withHiddenWritesNamed(record)',
     foundBy
@@ -229,7 +229,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'page-names-no-lost-write',
     breaks: 'a write that its server has lost stands beside the one that has replaced it',
-    file: 'protocol/feed/page-items.ts',
+    file: 'dynamo/protocol/feed/page-items.ts',
     find: 'index < namesMax || isUnconfirmed(write)',
     replace: 'index < namesMax && isUnconfirmed(write)',
     foundBy
@@ -237,7 +237,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'replica-outranks-absence',
     breaks: 'a deleted item is back after a reload',
-    file: 'store/local/stored-view.ts',
+    file: 'store/sync/local/stored-view.ts',
     find: 'wasDeletedBy(replica, kept.usedMs)',
     replace: 'wasDeletedBy(replica, 0)',
     foundBy
@@ -245,7 +245,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'old-delete-uncovers-replica',
     breaks: 'a deleted item is back when its old delete is forgotten',
-    file: 'store/local/local-view.ts',
+    file: 'store/sync/local/local-view.ts',
     find: '!hasValue((await this.stored.replica(key)) ?? emptyRecord)',
     replace: '!hasValue((await this.kept.find(key)) ?? emptyRecord)',
     foundBy
@@ -253,7 +253,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'dropped-copy-outranks-absence',
     breaks: 'a deleted item is back when the replica gives up its copy',
-    file: 'store/local/kept-copies.ts',
+    file: 'store/sync/local/kept-copies.ts',
     find: 'wasDeletedBy(record, known.usedMs)',
     replace: 'wasDeletedBy(record, 0)',
     foundBy: onDisk
@@ -261,7 +261,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'watched-copy-lingers',
     breaks: "on a busy server, a teammate's edit waits for a batch of spare copies",
-    file: 'protocol/requests/put-coordinator.ts',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: 'if (logs.countAwaited(this.#put.key)) return none',
     replace: 'logs.countAwaited(this.#put.key)',
     foundBy: 'simulated/scenarios/teammates.test.ts'
@@ -269,7 +269,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'engine-overtakes-first-rows',
     breaks: 'a list that depends on another is shown only when all copies are indexed',
-    file: 'store/tabs/head-start.ts',
+    file: 'store/peer/tabs/head-start.ts',
     find: 'this.#cancelPause?.()',
     replace: 'void 0',
     foundBy: 'nodejs/store/head-start.test.ts'
@@ -277,7 +277,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'write-waits-for-first-rows',
     breaks: 'an edit is lost if its page is closed while lists are still being read',
-    file: 'store/tabs/carrier.ts',
+    file: 'store/peer/tabs/carrier.ts',
     find: 'tab.headStart.end()\n    const release',
     replace: 'const release',
     foundBy: 'nodejs/store/head-start.test.ts'

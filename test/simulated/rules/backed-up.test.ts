@@ -1,9 +1,9 @@
 /** What no device has a copy of waits for the backup stream. The test says when a piece has arrived. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction } from '../../../src/bindings/actions/definition.ts'
-import { agreeIn } from '../../../src/bindings/agree/agree.ts'
-import { setBackupWait } from '../../../src/support/backed-up.ts'
+import { defineAction } from '../../../src/app/actions/definition.ts'
+import { agreeIn } from '../../../src/app/agree/agree.ts'
+import { setBackupWait } from '../../../src/store/support/backed-up.ts'
 import { Stage, type Process } from './stage.ts'
 
 async function started() {

@@ -1,10 +1,10 @@
 /** What an action costs in requests one after another, and what finished ones cost a start. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { PageActions } from '../../../src/bindings/actions/page.ts'
+import { PageActions } from '../../../src/app/actions/page.ts'
 import type { Peer } from '../../../src/entry/public.ts'
-import { keyText } from '../../../src/simulation/run/trace.ts'
-import { senderOf } from '../../../src/support/action-keys.ts'
+import { keyText } from '../../../src/simulation/cluster/trace.ts'
+import { senderOf } from '../../../src/store/support/action-keys.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 
 test('an action makes at most ten requests one after another, and waits for no timer', async () => {

@@ -1,9 +1,9 @@
 /** The servers become full while `apply` runs, and then its back end is replaced. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction, type ActionDefinitions } from '../../../src/bindings/actions/definition.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { limitReserveBytesMin } from '../../../src/core/limits.ts'
+import { defineAction, type ActionDefinitions } from '../../../src/app/actions/definition.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { limitReserveBytesMin } from '../../../src/dynamo/core/limits.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 import { limitOf } from './storage-limit.ts'

@@ -1,16 +1,16 @@
 /** What the servers keep of actions, and for how long, whatever the clocks of devices say. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
-import { actionsIn, anyJson, newId } from '../../../src/bindings/actions/stored.ts'
-import { actionsMax } from '../../../src/core/limits.ts'
+import { defineAction, refuse } from '../../../src/app/actions/definition.ts'
+import { actionsIn, anyJson, newId } from '../../../src/app/actions/stored.ts'
+import { actionsMax } from '../../../src/dynamo/core/limits.ts'
 import {
   answersList,
   decisionKey,
   inboxGroupOf,
   inboxList,
   senderOf
-} from '../../../src/support/action-keys.ts'
+} from '../../../src/store/support/action-keys.ts'
 import { addOne, countsOf, dayMs, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

@@ -1,7 +1,7 @@
 /** How often `apply` and its steps run, when back ends are slow, stop, crash or are restored. */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { requestFingerprintsMax } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { requestFingerprintsMax } from '../../../src/dynamo/core/limits.ts'
 import { json } from '../../../src/entry/public.ts'
 import { addOne, countsOf, doing, openShop, taking } from './shop.ts'
 import type { Process } from './stage.ts'

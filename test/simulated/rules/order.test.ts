@@ -1,11 +1,11 @@
 /** An action is decided after the edits that were awaited before it, and answered after its effects. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction } from '../../../src/bindings/actions/definition.ts'
-import type { Actions } from '../../../src/bindings/actions/types.ts'
-import { toMapKey } from '../../../src/core/bytes/bytes.ts'
+import { defineAction } from '../../../src/app/actions/definition.ts'
+import type { Actions } from '../../../src/app/actions/types.ts'
+import { toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { text, type Live, type Peer, type SyncState } from '../../../src/entry/public.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../src/support/action-keys.ts'
+import { inboxGroupOf, inboxList, senderOf } from '../../../src/store/support/action-keys.ts'
 import { Stage } from './stage.ts'
 
 const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })

@@ -1,7 +1,7 @@
 /** A refused action is tried again, and a restore takes its refusal away. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
+import { defineAction, refuse } from '../../../src/app/actions/definition.ts'
 import { addOne, countsOf, openShop } from './shop.ts'
 
 test.each([

@@ -4,7 +4,7 @@ import {
   defineAction,
   refuse,
   type ActionDefinitions
-} from '../../../src/bindings/actions/definition.ts'
+} from '../../../src/app/actions/definition.ts'
 import { text, type Peer } from '../../../src/entry/public.ts'
 
 const bookingsOf = (peer: Peer) => peer.collection('bookings', { of: text() })

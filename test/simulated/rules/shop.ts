@@ -1,18 +1,18 @@
 /** A shop in the simulator: three servers, Ada's phone, and back ends that a story starts. */
 import { expect } from 'vitest'
 import { z } from 'zod'
-import type { BackEnd } from '../../../src/bindings/actions/back-end.ts'
+import type { BackEnd } from '../../../src/app/actions/back-end.ts'
 import {
   defineAction,
   type ActionDefinition,
   type ActionDefinitions,
   type Applying
-} from '../../../src/bindings/actions/definition.ts'
-import type { Actions } from '../../../src/bindings/actions/types.ts'
-import { concatBytes } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+} from '../../../src/app/actions/definition.ts'
+import type { Actions } from '../../../src/app/actions/types.ts'
+import { concatBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { counter, type Peer } from '../../../src/entry/public.ts'
-import { pause } from '../../../src/support/surroundings.ts'
+import { pause } from '../../../src/store/support/surroundings.ts'
 import { Stage, type Process } from './stage.ts'
 
 export const dayMs = 86_400_000

@@ -1,10 +1,10 @@
 /** Actions that wait for a service which never answers leave room for other actions. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction } from '../../../src/bindings/actions/definition.ts'
-import { newId } from '../../../src/bindings/actions/stored.ts'
-import { actionTurnsMax } from '../../../src/core/limits.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../src/support/action-keys.ts'
+import { defineAction } from '../../../src/app/actions/definition.ts'
+import { newId } from '../../../src/app/actions/stored.ts'
+import { actionTurnsMax } from '../../../src/dynamo/core/limits.ts'
+import { inboxGroupOf, inboxList, senderOf } from '../../../src/store/support/action-keys.ts'
 import { doing } from './shop.ts'
 import { Stage } from './stage.ts'
 

@@ -1,10 +1,10 @@
 /** An action that keeps failing: what its page shows, and what an operator can do. */
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction, refuse } from '../../../src/bindings/actions/definition.ts'
-import { operateActions } from '../../../src/bindings/actions/operator.ts'
-import { problemsOfDevice, stateOfDevice } from '../../../src/bindings/session/all-work.ts'
-import { answersList, senderOf, stuckList } from '../../../src/support/action-keys.ts'
+import { defineAction, refuse } from '../../../src/app/actions/definition.ts'
+import { operateActions } from '../../../src/app/actions/operator.ts'
+import { problemsOfDevice, stateOfDevice } from '../../../src/app/session/all-work.ts'
+import { answersList, senderOf, stuckList } from '../../../src/store/support/action-keys.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

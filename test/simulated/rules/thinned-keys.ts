@@ -2,13 +2,13 @@
  * A case that the rules run excuses, as the manual names it: an owner has missed a write,
  * and one of its two holders then loses it with its disk. A majority can then answer without it.
  */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
-import { covers } from '../../../src/core/versions/causal-context.ts'
-import { decodeRow, prefixes, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { equalBytes, toHex } from '../../../src/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { partitionOfKey } from '../../../src/dynamo/protocol/partition/routing.ts'
+import { covers } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { decodeRow, prefixes, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { equalBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import type { Cluster, ClusterObserver } from '../../../src/simulation/cluster/cluster.ts'
-import { keyBytes } from '../../../src/support/key-input.ts'
+import { keyBytes } from '../../../src/store/support/key-input.ts'
 
 export type Key = string | readonly [list: string, id: string]
 

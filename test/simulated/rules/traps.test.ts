@@ -5,14 +5,14 @@ import {
   defineAction,
   refuse,
   type ActionDefinitions
-} from '../../../src/bindings/actions/definition.ts'
-import { Inbox } from '../../../src/bindings/actions/inbox.ts'
-import { anyJson } from '../../../src/bindings/actions/stored.ts'
-import type { Actions } from '../../../src/bindings/actions/types.ts'
+} from '../../../src/app/actions/definition.ts'
+import { Inbox } from '../../../src/app/actions/inbox.ts'
+import { anyJson } from '../../../src/app/actions/stored.ts'
+import type { Actions } from '../../../src/app/actions/types.ts'
 import { text, type PartWork, type Peer } from '../../../src/entry/public.ts'
-import { begunList, senderOf } from '../../../src/support/action-keys.ts'
-import { cell } from '../../../src/support/live.ts'
-import { realSurroundings } from '../../../src/support/surroundings.ts'
+import { begunList, senderOf } from '../../../src/store/support/action-keys.ts'
+import { cell } from '../../../src/store/support/live.ts'
+import { realSurroundings } from '../../../src/store/support/surroundings.ts'
 import { Stage } from './stage.ts'
 
 const notesOf = (peer: Peer) => peer.collection('notes', { of: text() })

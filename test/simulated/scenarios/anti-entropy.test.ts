@@ -3,13 +3,17 @@
  * test here reads or writes while it waits.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { isWhole } from '../../../src/core/versions/record-values.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { antiEntropyMs } from '../../../src/protocol/anti-entropy/anti-entropy.ts'
-import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
-import { prefixes, rowKey, indexedKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { isWhole } from '../../../src/dynamo/core/versions/record-values.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { antiEntropyMs } from '../../../src/dynamo/protocol/anti-entropy/anti-entropy.ts'
+import { indexOperation } from '../../../src/dynamo/protocol/partition/index-rows.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
+import {
+  prefixes,
+  rowKey,
+  indexedKey
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'

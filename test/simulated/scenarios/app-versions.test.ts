@@ -1,7 +1,7 @@
 /** Two versions of an app on one list, and what an app is told about its own mistakes. */
 import { expect, test, vi } from 'vitest'
 import { counter, flag, record, set, storedAs, text, type Peer } from '../../../src/entry/nodejs.ts'
-import { checkJoinList } from '../../../src/store/input/options.ts'
+import { checkJoinList } from '../../../src/store/engine/input/options.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 
 const first = record({ notes: text(), done: flag() })

@@ -1,8 +1,8 @@
 /** Offline, a driver awaits a line in each of two lists for every parcel. Then the link is back. */
 import { expect, test } from 'vitest'
-import { toMapKey } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
 import { guardedCluster, own } from './authority.ts'
 
 const roundTripMs = 400

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { metaKey } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { metaKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { readBackup } from '../../../src/store/device/backup-reader.ts'
+import { readBackup } from '../../../src/store/sync/device/backup-reader.ts'
 import type { BackupProgress } from '../../../src/store/api/device.ts'
 import { ada, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 

@@ -1,9 +1,9 @@
 /** `peer.batch`, and the order in which awaited writes reach a server. */
 import { describe, expect, test } from 'vitest'
-import { batchBytesMax, batchWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { batchBytesMax, batchWritesMax, valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import type { Batch } from '../../../src/store/api/batch.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter, text } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, text } from '../../../src/store/crdt/data-types.ts'
 import { ada, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 import { deliver, kinds, texts, type Scene } from './device-scenes.ts'

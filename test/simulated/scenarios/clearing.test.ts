@@ -1,7 +1,7 @@
 /** Deleting a whole list or collection, and the room that it makes. */
 import { expect, test, vi } from 'vitest'
 import { counter, text, type Peer } from '../../../src/entry/public.ts'
-import { Requests } from '../../../src/store/requests/requests.ts'
+import { Requests } from '../../../src/store/sync/requests/requests.ts'
 import { ada, addTab, ben, clusterOf } from '../../setup/cast.ts'
 
 const fill = (peer: Peer, list: string, items: number) =>

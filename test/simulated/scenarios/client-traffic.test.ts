@@ -1,6 +1,6 @@
 /** What a client and the members send each other when the application does nothing. */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'
 

@@ -3,9 +3,9 @@
  * led to it. So a write is lost if it is in no final value, unless a delete had read it.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng, type Prng } from '../../../src/core/prng.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
 import { sample } from '../../setup/sample.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'
 import { hintsLeft } from '../../setup/cast.ts'

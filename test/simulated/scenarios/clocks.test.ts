@@ -3,10 +3,10 @@
  * write shows.
  */
 import { describe, expect, test } from 'vitest'
-import { formatDot } from '../../../src/core/versions/dot.ts'
-import { wallTimeMs } from '../../../src/core/versions/hybrid-clock.ts'
-import { lastWritten } from '../../../src/support/last-write-wins.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
+import { wallTimeMs } from '../../../src/dynamo/core/versions/hybrid-clock.ts'
+import { lastWritten } from '../../../src/store/support/last-write-wins.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, dee, holders } from '../../setup/cast.ts'
 

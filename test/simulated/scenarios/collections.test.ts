@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import { z } from 'zod'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import {
   counter,
   flag,
@@ -18,7 +18,7 @@ import {
 } from '../../../src/entry/public.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { decodeStore } from '../../../src/store/collections/data-types/dot-store.ts'
+import { decodeStore } from '../../../src/store/crdt/dot-store.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd } from '../../setup/cast.ts'
 
 const fields = { title: text(), done: flag() }

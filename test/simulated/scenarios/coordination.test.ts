@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
-import type { PutAnswer } from '../../../src/simulation/run/client-call.ts'
+import type { PutAnswer } from '../../../src/simulation/cluster/client-call.ts'
 import { long } from '../../setup/sample.ts'
 import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-parts.ts'
 import {

@@ -3,13 +3,13 @@
  * device.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { cutoffGraceMs } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { cutoffGraceMs } from '../../../src/dynamo/core/limits.ts'
 import { text } from '../../../src/entry/public.ts'
-import { cutoffBytes } from '../../../src/protocol/access/cutoffs.ts'
-import { ticketsOf } from '../../../src/protocol/wire/messages.ts'
+import { cutoffBytes } from '../../../src/dynamo/protocol/access/cutoffs.ts'
+import { ticketsOf } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { ada, ben, cyd } from '../../setup/cast.ts'
 import {
   authority,

@@ -3,11 +3,11 @@
  * other owners.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
-import { indexOperation } from '../../../src/protocol/partition/index-rows.ts'
-import { replicaIdKey } from '../../../src/protocol/membership/membership.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { contactKey } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { indexOperation } from '../../../src/dynamo/protocol/partition/index-rows.ts'
+import { replicaIdKey } from '../../../src/dynamo/protocol/membership/membership.ts'
 import {
   epochLeaseKey,
   memberKey,
@@ -17,8 +17,8 @@ import {
   spareKey,
   settledRingKey,
   indexedKey
-} from '../../../src/protocol/machine/storage-layout.ts'
-import { hintKey } from '../../../src/protocol/handoff/hint-keys.ts'
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { hintKey } from '../../../src/dynamo/protocol/handoff/hint-keys.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, dee, hintsLeft, holders } from '../../setup/cast.ts'

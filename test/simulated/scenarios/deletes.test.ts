@@ -3,12 +3,12 @@
  * stay deleted.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import type { PutAnswer } from '../../../src/simulation/run/client-call.ts'
+import type { PutAnswer } from '../../../src/simulation/cluster/client-call.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { long, sample, sweep } from '../../setup/sample.ts'

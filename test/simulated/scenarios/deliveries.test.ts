@@ -3,15 +3,15 @@
  * with hints where that fails.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import {
   handoffBytesMax,
   hintBatchMax,
   transferPageRows,
   transferSlicesMax
-} from '../../../src/core/limits.ts'
-import { partitionOf, position } from '../../../src/core/ring/position.ts'
-import { bytesAtHand } from '../../../src/core/versions/record.ts'
+} from '../../../src/dynamo/core/limits.ts'
+import { partitionOf, position } from '../../../src/dynamo/core/ring/position.ts'
+import { bytesAtHand } from '../../../src/dynamo/core/versions/record.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 import { fill } from './movement.ts'

@@ -1,6 +1,6 @@
 /** A server and a device of each kind, and what the tests of its outbox do with them. */
 import { expect } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'

@@ -1,11 +1,11 @@
 /** One owner sends the value of a read, the others only a digest. */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { Counts } from '../../../src/core/containers/counts.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { Dot } from '../../../src/core/versions/dot.ts'
-import { isWhole } from '../../../src/core/versions/record-values.ts'
-import { valueKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { Counts } from '../../../src/dynamo/core/containers/counts.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Dot } from '../../../src/dynamo/core/versions/dot.ts'
+import { isWhole } from '../../../src/dynamo/core/versions/record-values.ts'
+import { valueKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { ada, addTab, ben, clusterOf, cyd } from '../../setup/cast.ts'
 
 const value = 'v'.repeat(10_000)

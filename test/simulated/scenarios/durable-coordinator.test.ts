@@ -3,7 +3,7 @@
  * it.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from '../../setup/cast.ts'
 

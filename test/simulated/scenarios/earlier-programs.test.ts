@@ -3,9 +3,9 @@
  * `npm run typecheck` checks the types.
  */
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { toBase64Url } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { keyBytesMax } from '../../../src/core/limits.ts'
+import { toBase64Url } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { keyBytesMax } from '../../../src/dynamo/core/limits.ts'
 import {
   counter,
   encrypted,
@@ -18,7 +18,7 @@ import {
   type PeerStatus,
   type PutResult
 } from '../../../src/entry/public.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { ada, ben, clusterOf } from '../../setup/cast.ts'
 
 type Cart = readonly string[]

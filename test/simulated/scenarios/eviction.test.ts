@@ -1,6 +1,6 @@
 /** An operator evicts a durable peer that is gone for good. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { long } from '../../setup/sample.ts'

@@ -1,9 +1,9 @@
 /** Values with `expiresAt`, under wrong clocks, partitions and restarts. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { supersededWritesMax } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { supersededWritesMax } from '../../../src/dynamo/core/limits.ts'
 import { json, set, type Peer } from '../../../src/entry/public.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 

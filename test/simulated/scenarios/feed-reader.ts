@@ -1,8 +1,8 @@
 /** A reader of a list's feed for scenarios, and writes to that list. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { partitionOfKey } from '../../../src/protocol/partition/routing.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { partitionOfKey } from '../../../src/dynamo/protocol/partition/routing.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { ListChanges } from '../../../src/store/api/changes.ts'
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { BatchOptions } from '../../../src/store/api/batch.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
 import { ada, ben, clusterOf, cutOff, cyd as tab } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 

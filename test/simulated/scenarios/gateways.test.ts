@@ -1,10 +1,10 @@
 /** A client is connected to one edge peer, which forwards to the others. */
 import { expect, test } from 'vitest'
-import { Writer } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { counter } from '../../../src/entry/public.ts'
-import { writeEnvelope, type Envelope } from '../../../src/protocol/wire/envelope.ts'
+import { writeEnvelope, type Envelope } from '../../../src/dynamo/protocol/wire/envelope.ts'
 import { isLong, long } from '../../setup/sample.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'
 

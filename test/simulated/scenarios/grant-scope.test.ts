@@ -1,6 +1,6 @@
 /** How far a grant for a room and an exact grant reach, at the device and at the servers. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { KeyInput } from '../../../src/store/api/keys.ts'
 import { ada } from '../../setup/cast.ts'

@@ -1,9 +1,9 @@
 /** A fallback at its hint limit for an owner.  */
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { hintBytesPerTargetMax } from '../../../src/core/limits.ts'
-import { encodeNumber } from '../../../src/protocol/machine/storage-layout.ts'
-import { hintKey } from '../../../src/protocol/handoff/hint-keys.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { hintBytesPerTargetMax } from '../../../src/dynamo/core/limits.ts'
+import { encodeNumber } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { hintKey } from '../../../src/dynamo/protocol/handoff/hint-keys.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 
 test('a hint beyond the byte limit is refused and does not count, and earlier hints are delivered', async () => {

@@ -3,7 +3,7 @@
  * they store, and how they deliver it.
  */
 import { describe, expect, test } from 'vitest'
-import { valueBytes } from '../../../src/core/versions/record.ts'
+import { valueBytes } from '../../../src/dynamo/core/versions/record.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { long } from '../../setup/sample.ts'

@@ -1,35 +1,35 @@
 /** A client with a valid ticket sends what its own code never would. */
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { encodeUtf8 as bytes } from '../../../src/core/bytes/codec.ts'
-import { actorOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { counterMax, siblingsMax } from '../../../src/core/limits.ts'
+import { encodeUtf8 as bytes } from '../../../src/dynamo/core/bytes/codec.ts'
+import { actorOf, type PeerId, type ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { counterMax, siblingsMax } from '../../../src/dynamo/core/limits.ts'
 import {
   encodeMember,
   evictionOf,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import { itemKey, listPrefix } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import {
   emptyContext,
   withDots,
   type CausalContext
-} from '../../../src/core/versions/causal-context.ts'
-import { parseDot, type Dot } from '../../../src/core/versions/dot.ts'
-import { nothingSeen, type ValueSize } from '../../../src/core/versions/record.ts'
-import { clientMintingId } from '../../../src/core/versions/client-dots.ts'
-import { encodeHello } from '../../../src/protocol/membership/hello.ts'
+} from '../../../src/dynamo/core/versions/causal-context.ts'
+import { parseDot, type Dot } from '../../../src/dynamo/core/versions/dot.ts'
+import { nothingSeen, type ValueSize } from '../../../src/dynamo/core/versions/record.ts'
+import { clientMintingId } from '../../../src/dynamo/core/versions/client-dots.ts'
+import { encodeHello } from '../../../src/dynamo/protocol/membership/hello.ts'
 import {
   fetchOf,
   messages,
   ticketsOf,
   type Message,
   type MessageOf
-} from '../../../src/protocol/wire/messages.ts'
+} from '../../../src/dynamo/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
-import { checkWrites } from '../../../src/store/operations/write-check.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { checkWrites } from '../../../src/store/peer/operations/write-check.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own } from './authority.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'

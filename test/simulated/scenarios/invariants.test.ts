@@ -3,7 +3,7 @@
  * nothing from outside breaks one.
  */
 import { expect, test } from 'vitest'
-import { assert, isBrokenInvariant } from '../../../src/core/errors.ts'
+import { assert, isBrokenInvariant } from '../../../src/dynamo/core/errors.ts'
 import { ada, ben } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'
 

@@ -1,6 +1,6 @@
 /** What a device has when it goes offline: its offline lists, its cache, and its downloads. */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { text, type OfflineState, type Peer } from '../../../src/entry/nodejs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'

@@ -3,8 +3,8 @@
  * `test/nodejs/store/offline.test.ts` tests the same over real networks.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { StorageSnapshot } from '../../../src/simulation/cluster/simulated-storage.ts'
 import { ada, ben, clusterOf, eve } from '../../setup/cast.ts'

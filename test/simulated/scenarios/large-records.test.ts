@@ -3,12 +3,12 @@
  * takes.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { partBytesMaxDefault } from '../../../src/core/limits.ts'
-import { emptyRecord, valueBytes } from '../../../src/core/versions/record.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { partBytesMaxDefault } from '../../../src/dynamo/core/limits.ts'
+import { emptyRecord, valueBytes } from '../../../src/dynamo/core/versions/record.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { long } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft } from '../../setup/cast.ts'

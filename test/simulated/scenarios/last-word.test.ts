@@ -1,10 +1,10 @@
 /** A peer that has left shuts down only once a remaining member has stored its departure. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
-import { emptyRecord } from '../../../src/core/versions/record.ts'
-import { writeMessage } from '../../../src/protocol/wire/messages.ts'
-import { partingMs } from '../../../src/protocol/absence/departure.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { writeMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
+import { partingMs } from '../../../src/dynamo/protocol/absence/departure.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
 

@@ -1,8 +1,8 @@
 /** Messages that are out of date when they arrive. */
 import { expect, test } from 'vitest'
-import { Writer, encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { type Message, writeMessage } from '../../../src/protocol/wire/messages.ts'
+import { Writer, encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { type Message, writeMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
 

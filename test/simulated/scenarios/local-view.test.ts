@@ -3,15 +3,15 @@
  * whatever its disk or an owner has lost.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import { text } from '../../../src/entry/nodejs.ts'
-import { keptKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { keptKey, prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Collection, LiveEntries } from '../../../src/store/api/collections.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
-import { cursorKey } from '../../../src/store/local/kept-row-writing.ts'
-import { utf8 } from '../../../src/support/text.ts'
+import { cursorKey } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { utf8 } from '../../../src/store/support/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 

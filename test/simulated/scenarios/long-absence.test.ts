@@ -3,14 +3,14 @@
  * them.
  */
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { epochLeaseKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { contactKey } from '../../../src/protocol/membership/contact-note.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { epochLeaseKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { contactKey } from '../../../src/dynamo/protocol/membership/contact-note.ts'
 
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { valuesOf } from '../../../src/simulation/run/client-call.ts'
+import { valuesOf } from '../../../src/simulation/cluster/client-call.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { long, sampleOf, sweep } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay, hintsLeft, holders } from '../../setup/cast.ts'

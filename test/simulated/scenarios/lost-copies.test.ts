@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { simulateCluster, type Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { StorageSnapshot } from '../../../src/simulation/cluster/simulated-storage.ts'
-import { bytesOfKey } from '../../../src/simulation/run/client-keys.ts'
+import { bytesOfKey } from '../../../src/simulation/cluster/client-keys.ts'
 
 const key = 'cart'
 

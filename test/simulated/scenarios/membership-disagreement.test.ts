@@ -3,7 +3,7 @@
  * lost, and what moves is in proportion to what changed.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, cyd, dee, eve, fay } from '../../setup/cast.ts'
 import { expectRest, filledCluster, watchMovement } from './movement.ts'

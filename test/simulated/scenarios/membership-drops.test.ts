@@ -3,8 +3,8 @@
  * confirmed them.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, hintsLeft, holders } from '../../setup/cast.ts'

@@ -1,13 +1,13 @@
 /** Handoff after a ring change: each record is sent about once, and progress is reported. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { MoveProgress } from '../../../src/protocol/machine/move-progress.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MoveProgress } from '../../../src/dynamo/protocol/machine/move-progress.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { inTurn } from '../../setup/in-turn.ts'
 import { long } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from '../../setup/cast.ts'
 import { expectRest, filledCluster, watchMovement, type Movement } from './movement.ts'
-import { settledRingKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { settledRingKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 
 const keys = Array.from({ length: 400 }, (_, index) => `key-${index}`)
 

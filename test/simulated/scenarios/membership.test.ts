@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes/bytes.ts'
-import { membershipMs } from '../../../src/protocol/membership/membership.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { membershipMs } from '../../../src/dynamo/protocol/membership/membership.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, hintsLeft, holders } from '../../setup/cast.ts'
 

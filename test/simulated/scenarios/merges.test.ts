@@ -13,7 +13,7 @@ import {
   text,
   type Peer
 } from '../../../src/entry/public.ts'
-import { formatKey, prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { formatKey, prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 
 async function start() {

@@ -1,7 +1,7 @@
 /** Chromium drops the messages of other tabs while a page stands in a debugger. */
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter } from '../../../src/store/crdt/data-types.ts'
 import { adding, cartsOf, twoTabs } from './two-tabs.ts'
 
 const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })

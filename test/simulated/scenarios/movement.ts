@@ -2,9 +2,9 @@
  * Counts what a change of the ring moves: the records that peers send each other for it, beside
  * those that had to move.
  */
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
 import { expect } from 'vitest'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 
 const few = { peers: 8, neighboursMax: 4, network: { gossip: 'mesh' } } as const

@@ -1,6 +1,6 @@
 /** What a device says of itself while writes wait in its outbox. */
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 import { guardedCluster } from './authority.ts'

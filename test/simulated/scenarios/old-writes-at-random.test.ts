@@ -4,9 +4,9 @@
  * folders copied. In the end the key is deleted, and they all come back.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { seriesMax } from '../../../src/core/limits.ts'
-import { prng, type Prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { seriesMax } from '../../../src/dynamo/core/limits.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import { ada, cutOff } from '../../setup/cast.ts'
 import { sample } from '../../setup/sample.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'

@@ -3,7 +3,7 @@
  * the acknowledgement, or its folder was restored from a copy that has the write as unsent.
  */
 import { describe, expect, test } from 'vitest'
-import { supersededWritesMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { supersededWritesMax, valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { ada, cutOff } from '../../setup/cast.ts'
 import { backupOf, deliver, edit, kinds, loseReplies, texts, type Scene } from './device-scenes.ts'
 

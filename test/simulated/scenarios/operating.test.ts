@@ -1,15 +1,18 @@
 /** What operators see and do, in a simulated cluster: top, repair, metrics and health. */
 import { describe, expect, test } from 'vitest'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { hotKeysMax } from '../../../src/core/limits.ts'
-import { Monitor } from '../../../src/store/operations/monitor.ts'
-import { repairRange, type RepairProgress } from '../../../src/store/operations/range-repair.ts'
-import { HotKeys } from '../../../src/protocol/inspection/hot-keys.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { hotKeysMax } from '../../../src/dynamo/core/limits.ts'
+import { Monitor } from '../../../src/store/peer/operations/monitor.ts'
+import {
+  repairRange,
+  type RepairProgress
+} from '../../../src/store/peer/operations/range-repair.ts'
+import { HotKeys } from '../../../src/dynamo/protocol/inspection/hot-keys.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { isWithheld } from '../../../src/simulation/run/healing.ts'
-import { runOf } from '../../../src/store/service/direct-link.ts'
+import { runOf } from '../../../src/store/peer/service/direct-link.ts'
 import { samplesOf } from '../../setup/scrape.ts'
 import { guardedCluster } from './authority.ts'
 import { ada, addTab, ben, clusterOf, cutOff, eve } from '../../setup/cast.ts'

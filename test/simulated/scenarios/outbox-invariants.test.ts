@@ -1,20 +1,20 @@
 /** A broken invariant of the outbox stops the peer, and no row or call can break one. */
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { assert, isBrokenInvariant, isStoreError } from '../../../src/core/errors.ts'
-import { actorOf, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import type { Dot } from '../../../src/core/versions/dot.ts'
-import { nothingSeen } from '../../../src/core/versions/record.ts'
-import type { StorageRow } from '../../../src/ports/storage.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { assert, isBrokenInvariant, isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { actorOf, type ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { emptyContext, withDots } from '../../../src/dynamo/core/versions/causal-context.ts'
+import type { Dot } from '../../../src/dynamo/core/versions/dot.ts'
+import { nothingSeen } from '../../../src/dynamo/core/versions/record.ts'
+import type { StorageRow } from '../../../src/dynamo/ports/storage.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { Acknowledgements } from '../../../src/store/outbox/acknowledgements.ts'
-import { OutboxEntry } from '../../../src/store/outbox/entry.ts'
-import { EntryMaker } from '../../../src/store/outbox/entry-maker.ts'
-import { decodeEntry, encodeEntry, entryKey } from '../../../src/store/outbox/entry-row.ts'
+import { Acknowledgements } from '../../../src/store/sync/outbox/acknowledgements.ts'
+import { OutboxEntry } from '../../../src/store/sync/outbox/entry.ts'
+import { EntryMaker } from '../../../src/store/sync/outbox/entry-maker.ts'
+import { decodeEntry, encodeEntry, entryKey } from '../../../src/store/sync/outbox/entry-row.ts'
 import {
   asDraft,
   Delivered,
@@ -24,8 +24,8 @@ import {
   Refused,
   Waiting,
   type EntryState
-} from '../../../src/store/outbox/entry-state.ts'
-import { provisionalDot } from '../../../src/store/outbox/provisional.ts'
+} from '../../../src/store/sync/outbox/entry-state.ts'
+import { provisionalDot } from '../../../src/store/sync/outbox/provisional.ts'
 import { ada, aRequest, cutOff } from '../../setup/cast.ts'
 import { sample } from '../../setup/sample.ts'
 import { deliver, kinds, loseReplies, texts, type Scene } from './device-scenes.ts'

@@ -3,28 +3,23 @@
  * after the owners have lost them.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   contextActorsMax,
   outboxBytesMax,
   seenWritesMax,
   supersededWritesMax,
   valueBytesMax
-} from '../../../src/core/limits.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
+} from '../../../src/dynamo/core/limits.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import {
-  counter,
-  flag,
-  record,
-  text
-} from '../../../src/store/collections/data-types/data-types.ts'
-import { json } from '../../../src/store/collections/json-codec.ts'
-import { isProvisional } from '../../../src/store/outbox/provisional.ts'
-import { storedOverlay } from '../../../src/store/outbox/stored-overlay.ts'
+import { counter, flag, record, text } from '../../../src/store/crdt/data-types.ts'
+import { json } from '../../../src/store/peer/collections/json-codec.ts'
+import { isProvisional } from '../../../src/store/sync/outbox/provisional.ts'
+import { storedOverlay } from '../../../src/store/sync/outbox/stored-overlay.ts'
 import { ada, addTab, aRequest, ben, clusterOf, cutOff, hintsLeft } from '../../setup/cast.ts'
 import { long } from '../../setup/sample.ts'
 import { guardedCluster, own } from './authority.ts'

@@ -3,9 +3,9 @@
  * that have loaded only these sums.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { quietMs, sumOfRow } from '../../../src/protocol/partition/partition-sums.ts'
-import { prefixes, summedKey } from '../../../src/protocol/machine/storage-layout.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { quietMs, sumOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import { prefixes, summedKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { wrongSums } from '../../../src/simulation/checks/stored-sums.ts'

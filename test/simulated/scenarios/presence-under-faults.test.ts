@@ -4,8 +4,8 @@
  * a visitor seen under another peer id.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng, type Prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import { sample } from '../../setup/sample.ts'
 import { GuardedCluster, own } from './authority.ts'
 import { enter, type Guest } from './rooms.ts'

@@ -1,7 +1,7 @@
 /** Read repair: a read brings the owners that it found stale up to date, and nobody else. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'

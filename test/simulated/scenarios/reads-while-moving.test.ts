@@ -3,7 +3,7 @@
  * complete until it has received its copies.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { isLong } from '../../setup/sample.ts'
 import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../../setup/cast.ts'

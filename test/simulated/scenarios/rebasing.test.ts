@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { counter, map, number, record, set, text, type ValueOf } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { sample } from '../../setup/sample.ts'
 import { checkedFirm } from './checked-firm.ts'
 

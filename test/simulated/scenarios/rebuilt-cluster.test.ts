@@ -3,7 +3,7 @@
  * devices meet them.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
 import { ada, ben, cyd, holders } from '../../setup/cast.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'

@@ -1,9 +1,9 @@
 /** What it costs to open an app again, offline, with a list that the device has kept. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { toMapKey } from '../../../src/core/bytes/bytes.ts'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
 import { ada, cutOff } from '../../setup/cast.ts'
 import { kinds, type Scene } from './device-scenes.ts'
 

@@ -1,8 +1,8 @@
 /** A tab misses the answers to its writes, and repeats them. Each counts once, and none is lost. */
 import { describe, expect, test } from 'vitest'
-import { metaKey } from '../../../src/protocol/machine/storage-layout.ts'
+import { metaKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter } from '../../../src/store/crdt/data-types.ts'
 import { adding, cartsOf, twoTabs } from './two-tabs.ts'
 
 const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })

@@ -3,8 +3,8 @@
  * its write since.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { supersededWritesMax } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { supersededWritesMax } from '../../../src/dynamo/core/limits.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { UpdateOptions } from '../../../src/store/api/requests.ts'
 import { ada, aRequest, ben, clusterOf, cyd, dee, eve, keyOwnedBy } from '../../setup/cast.ts'

@@ -3,11 +3,11 @@
  * across an upgrade.
  */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { StoreError } from '../../../src/core/errors.ts'
-import { requestOf, type PeerId, type RequestId } from '../../../src/core/identifiers.ts'
-import { namedAttemptsMax, supersededWritesMax } from '../../../src/core/limits.ts'
-import { retryIdOf } from '../../../src/core/request-names.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { StoreError } from '../../../src/dynamo/core/errors.ts'
+import { requestOf, type PeerId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { namedAttemptsMax, supersededWritesMax } from '../../../src/dynamo/core/limits.ts'
+import { retryIdOf } from '../../../src/dynamo/core/request-names.ts'
 import {
   counter,
   encrypted,

@@ -1,12 +1,12 @@
 /** Writes that a restore has lost keep their order and their authors, whoever is back first. */
 import { expect, test } from 'vitest'
-import { decodeNote, type NoteHead } from '../../../src/bindings/jobs/note.ts'
-import { ChangeNoter } from '../../../src/bindings/jobs/noter.ts'
-import { checkedRules } from '../../../src/bindings/teams/rules.ts'
-import type { TakenWrite } from '../../../src/core/write-check.ts'
+import { decodeNote, type NoteHead } from '../../../src/app/jobs/note.ts'
+import { ChangeNoter } from '../../../src/app/jobs/noter.ts'
+import { checkedRules } from '../../../src/app/model/rules.ts'
+import type { TakenWrite } from '../../../src/dynamo/core/write-check.ts'
 import { json, number, record, text } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
-import { noteWrites } from '../../../src/store/operations/write-check.ts'
+import { noteWrites } from '../../../src/store/peer/operations/write-check.ts'
 import { checkedFirm } from './checked-firm.ts'
 
 const roles = { boss: { jobs: 'write', members: 'manage' } } as const

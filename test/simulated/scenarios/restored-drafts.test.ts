@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter, map, record } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, map, record } from '../../../src/store/crdt/data-types.ts'
 import { ada, cutOff } from '../../setup/cast.ts'
 import { guardedCluster, own } from './authority.ts'
 

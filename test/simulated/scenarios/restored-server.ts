@@ -1,9 +1,9 @@
 /** Puts a simulated server back to a backup, and starts it as `startServer` does after a restore. */
 import { vi } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Peer } from '../../../src/entry/public.ts'
-import { endEarlierTickets } from '../../../src/store/operations/earlier-tickets.ts'
-import { markRestored } from '../../../src/support/restore-mark.ts'
+import { endEarlierTickets } from '../../../src/store/peer/operations/earlier-tickets.ts'
+import { markRestored } from '../../../src/store/support/restore-mark.ts'
 import type { GuardedCluster } from './authority.ts'
 
 /** Returns the function that restores. The `devices` are closed then, and the test starts them again. */

@@ -3,8 +3,8 @@
  * held.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { contextActorsMax, seenWritesMax } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { contextActorsMax, seenWritesMax } from '../../../src/dynamo/core/limits.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { clusterOf } from '../../setup/cast.ts'
 

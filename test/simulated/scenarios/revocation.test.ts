@@ -1,14 +1,14 @@
-import { Operator } from '../../../src/protocol/access/operator.ts'
+import { Operator } from '../../../src/dynamo/protocol/access/operator.ts'
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { clientTicketMsMax } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { clientTicketMsMax } from '../../../src/dynamo/core/limits.ts'
 import {
   evictionOf,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import { revocationBytes, Revocations } from '../../../src/protocol/access/revocations.ts'
-import { ticketsOf } from '../../../src/protocol/wire/messages.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import { revocationBytes, Revocations } from '../../../src/dynamo/protocol/access/revocations.ts'
+import { ticketsOf } from '../../../src/dynamo/protocol/wire/messages.ts'
 import {
   simulatedSigner,
   simulatedVerifier

@@ -3,8 +3,8 @@
  * mistaken for them.
  */
 import { describe, expect, test } from 'vitest'
-import { replicaOf } from '../../../src/core/identifiers.ts'
-import { mintingIdMsMax } from '../../../src/core/limits.ts'
+import { replicaOf } from '../../../src/dynamo/core/identifiers.ts'
+import { mintingIdMsMax } from '../../../src/dynamo/core/limits.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 
 async function trio(): Promise<{ readonly cluster: Cluster; readonly names: Cluster['peers'] }> {

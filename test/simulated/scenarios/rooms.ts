@@ -1,5 +1,5 @@
 /** Visitors of a room in a simulated cluster, with all that each has seen. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Presence, Visitors } from '../../../src/store/api/presence.ts'
 

@@ -1,7 +1,7 @@
 /** Writes with `until: 'saved here'`, which wait for the device's disk and for no owner. */
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter } from '../../../src/store/crdt/data-types.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 import { guardedCluster, own, type Terms } from './authority.ts'
 import { deliver, kinds, texts } from './device-scenes.ts'

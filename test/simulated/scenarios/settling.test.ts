@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cutOff } from '../../setup/cast.ts'

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import type { Seen } from '../../../src/core/versions/record.ts'
-import type { Actor, PeerId } from '../../../src/core/identifiers.ts'
+import { emptyContext, withDots } from '../../../src/dynamo/core/versions/causal-context.ts'
+import type { Seen } from '../../../src/dynamo/core/versions/record.ts'
+import type { Actor, PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   contextActorsMax,
   counterMax,
   siblingsMax,
   valueBytesMax
-} from '../../../src/core/limits.ts'
+} from '../../../src/dynamo/core/limits.ts'
 import { counter } from '../../../src/entry/nodejs.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { ReplyTimes } from '../../../src/protocol/membership/reply-times.ts'
+import { ReplyTimes } from '../../../src/dynamo/protocol/membership/reply-times.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Uplink } from '../../../src/simulation/cluster/uplinks.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, hintsLeft } from '../../setup/cast.ts'

@@ -1,11 +1,11 @@
 /** A deadline counts from the last progress. What really hangs is reported as soon as ever. */
 import { describe, expect, test } from 'vitest'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { SimulatedPeer } from '../../../src/simulation/cluster/simulated-peer.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { WriteOptions } from '../../../src/store/api/requests.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
 import { ada } from '../../setup/cast.ts'
 import { kinds, type Scene } from './device-scenes.ts'
 import { adding, twoTabs } from './two-tabs.ts'

@@ -1,7 +1,7 @@
 /** A browser that owns a share of the ring comes back, and its replica has missed writes. */
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
 import { ada, addTab, clusterOf } from '../../setup/cast.ts'
 
 const chatOf = (peer: Peer) => peer.collection('chat', { of: text() })

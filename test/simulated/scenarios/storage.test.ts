@@ -1,10 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { actorOf, replicaOf, type PeerId, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import type { Sibling } from '../../../src/core/versions/record.ts'
-import { decodeRow, rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import {
+  actorOf,
+  replicaOf,
+  type PeerId,
+  type ReplicaId
+} from '../../../src/dynamo/core/identifiers.ts'
+import { emptyContext, withDots } from '../../../src/dynamo/core/versions/causal-context.ts'
+import type { Sibling } from '../../../src/dynamo/core/versions/record.ts'
+import { decodeRow, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'

@@ -1,8 +1,8 @@
 /** Finding the lists and keys of a cluster, as `dynamesh browse` does. */
 import { expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { storedNames, type NameKind } from '../../../src/store/operations/stored-names.ts'
+import { storedNames, type NameKind } from '../../../src/store/peer/operations/stored-names.ts'
 import { ada, clusterOf, eve } from '../../setup/cast.ts'
 
 const { signal } = new AbortController()

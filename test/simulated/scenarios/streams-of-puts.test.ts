@@ -3,9 +3,9 @@
  * little time.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { affinityMs } from '../../../src/protocol/requests/affinity.ts'
-import { lingerMsMax } from '../../../src/protocol/requests/affinity.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { affinityMs } from '../../../src/dynamo/protocol/requests/affinity.ts'
+import { lingerMsMax } from '../../../src/dynamo/protocol/requests/affinity.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd, holders } from '../../setup/cast.ts'
 

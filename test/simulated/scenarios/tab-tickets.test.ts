@@ -1,7 +1,7 @@
 /** Whose ticket the tabs of one device share, as time passes. */
 import { expect, test } from 'vitest'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'

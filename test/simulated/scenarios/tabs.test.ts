@@ -1,7 +1,7 @@
 /** Tabs that share a peer, and are frozen at every moment of their edits. */
 import { describe, expect, test } from 'vitest'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { counter, text } from '../../../src/store/collections/data-types/data-types.ts'
+import { counter, text } from '../../../src/store/crdt/data-types.ts'
 import { adding, cartsOf, twoTabs, type Carts } from './two-tabs.ts'
 
 const emptyings = {

@@ -1,9 +1,9 @@
 /** What a teammate waits for, and what a list costs her link. */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { isWhole } from '../../../src/core/versions/record-values.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { isWhole } from '../../../src/dynamo/core/versions/record-values.ts'
 import { text } from '../../../src/entry/public.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { ada, ben } from '../../setup/cast.ts'
 import { guardedCluster, own, type GuardedCluster } from './authority.ts'
 

@@ -1,13 +1,13 @@
 /** The cast of the stories about tabs. */
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { prng } from '../../../src/core/prng.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
 import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
 import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
 import type { DataTypeCollection } from '../../../src/store/api/collections.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { set } from '../../../src/store/collections/data-types/data-types.ts'
+import { set } from '../../../src/store/crdt/data-types.ts'
 
 export type Carts = DataTypeCollection<readonly string[]>
 

@@ -1,7 +1,7 @@
 /** Counters that are deleted and put back, or moved, while somebody else edits their entry. */
 import { describe, expect, test } from 'vitest'
-import { movingMsMax } from '../../../src/core/limits.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { movingMsMax } from '../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import {
   counter,
   encrypted,

@@ -2,8 +2,8 @@
  * An owner notifies the watchers of a key of changes. Watchers do not poll while nothing changes.
  */
 import { describe, expect, test } from 'vitest'
-import { decodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, dee, eve, holders } from '../../setup/cast.ts'

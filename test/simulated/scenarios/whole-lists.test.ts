@@ -10,8 +10,8 @@ import { httpHandler } from '../../../src/entry/http.ts'
 import { isStoreError, text } from '../../../src/entry/nodejs.ts'
 import type { Entries } from '../../../src/store/api/collections.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { utf8 } from '../../../src/support/text.ts'
-import { prng } from '../../../src/core/prng.ts'
+import { utf8 } from '../../../src/store/support/text.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
 import { ada, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
 
 interface Range {

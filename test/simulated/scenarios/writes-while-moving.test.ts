@@ -3,7 +3,7 @@
  * Its copy may be the only one.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { ada, ben, clusterOf, cyd, dee, eve } from '../../setup/cast.ts'
 import { fill } from './movement.ts'
 

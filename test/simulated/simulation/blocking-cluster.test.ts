@@ -4,9 +4,9 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { StoreError } from '../../../src/core/errors.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { Cluster, divergences, simulateCluster } from '../../../src/entry/nodejs-simulation.ts'
 import type { GetAnswer } from '../../../src/entry/simulation.ts'
 import { long } from '../../setup/sample.ts'

@@ -1,10 +1,10 @@
 /** Each conduct check is shown a misbehaving peer that it must detect. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { emptyRecord } from '../../../src/core/versions/record.ts'
-import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import type { AskedCall } from '../../../src/simulation/run/client-call.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import type { AskedCall } from '../../../src/simulation/cluster/client-call.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ConductChecks, type CalmRun } from '../../../src/simulation/checks/conduct-checks.ts'
 

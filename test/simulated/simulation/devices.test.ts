@@ -3,7 +3,7 @@
  * number.
  */
 import { expect, test } from 'vitest'
-import { simulate } from '../../../src/simulation/run/simulate.ts'
+import { simulate } from '../../../src/simulation/simulate.ts'
 import { sample } from '../../setup/sample.ts'
 
 const timeout = 120_000

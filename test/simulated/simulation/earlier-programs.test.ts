@@ -1,7 +1,7 @@
 /** Scenarios as programs of commit ab2b810 wrote them. */
 /* oxlint-disable typescript/no-deprecated -- what is deprecated must still work */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { emptyContext, withDot, type CausalContext } from '../../../src/entry/core.ts'
 import {
   Cluster,
@@ -11,7 +11,7 @@ import {
   type SimulationOptions,
   type SimulationResult
 } from '../../../src/entry/nodejs-simulation.ts'
-import type { CallOutcome } from '../../../src/simulation/run/byte-calls.ts'
+import type { CallOutcome } from '../../../src/simulation/cluster/byte-calls.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'
 
 test('the context of a copy, or one that the program has made, supersedes what it covers', () => {

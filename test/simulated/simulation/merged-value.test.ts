@@ -3,7 +3,7 @@
  * case is a story with its edits.
  */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   blankValue,
   marksIn,

@@ -1,14 +1,17 @@
 /** Each parting check is shown a peer that drops a copy that others lack, which it must detect. */
 import { describe, expect, test } from 'vitest'
-import { emptyContext, type CausalContext } from '../../../src/core/versions/causal-context.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { Dot } from '../../../src/core/versions/dot.ts'
-import type { Actor, PeerId, RequestId } from '../../../src/core/identifiers.ts'
-import { emptyRecord, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
-import { withDot } from '../../../src/core/versions/coordinated-puts.ts'
-import { rowKey } from '../../../src/protocol/machine/storage-layout.ts'
-import { encodeRow } from '../../../src/protocol/replica/value-row-writes.ts'
+import {
+  emptyContext,
+  type CausalContext
+} from '../../../src/dynamo/core/versions/causal-context.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Dot } from '../../../src/dynamo/core/versions/dot.ts'
+import type { Actor, PeerId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { emptyRecord, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
+import { withDot } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
+import { rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import { PartingChecks } from '../../../src/simulation/checks/parting-checks.ts'
 

@@ -1,6 +1,6 @@
 /** Few random runs have one server whose disk is rolled back, so these have no other fault. */
 import { expect, test } from 'vitest'
-import { simulate } from '../../../src/simulation/run/simulate.ts'
+import { simulate } from '../../../src/simulation/simulate.ts'
 
 test.each([1, 2, 3, 4, 5, 6])(
   'devices send again what the only server has lost: seed %i',

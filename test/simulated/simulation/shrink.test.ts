@@ -1,9 +1,9 @@
 /** Tests the shrinking of a failing run, with a cluster that is broken on purpose. */
 import { describe, expect, test } from 'vitest'
-import { prefixes } from '../../../src/protocol/machine/storage-layout.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
-import { shrink, type ShrunkRun } from '../../../src/simulation/run/shrink.ts'
-import { simulate } from '../../../src/simulation/run/simulate.ts'
+import { shrink, type ShrunkRun } from '../../../src/simulation/shrink.ts'
+import { simulate } from '../../../src/simulation/simulate.ts'
 import type {
   SimulationOptions,
   SimulationResult

@@ -3,7 +3,7 @@
  * run here; `run.ts` beside this file runs hundreds on all cores, and every seed that ever failed.
  */
 import { describe, expect, test } from 'vitest'
-import { simulate } from '../../../src/simulation/run/simulate.ts'
+import { simulate } from '../../../src/simulation/simulate.ts'
 import type {
   SimulationOptions,
   SimulationResult

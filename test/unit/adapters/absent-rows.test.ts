@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { AbsentRows } from '../../../src/adapters/rows/absent-rows.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { prng } from '../../../src/core/prng.ts'
-import type { StorageRow } from '../../../src/ports/storage.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import type { StorageRow } from '../../../src/dynamo/ports/storage.ts'
 
 const names = Array.from({ length: 400 }, (_, index) => `key-${index}`)
 

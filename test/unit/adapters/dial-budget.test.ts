@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DialBudget } from '../../../src/adapters/libp2p/dialling/dial-budget.ts'
-import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../src/core/limits.ts'
+import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../src/dynamo/core/limits.ts'
 
 test('dials are limited to a few a minute per port and a few dozen per host, and other targets are unaffected', () => {
   const budget = new DialBudget()

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { GroupCommit, type Batch } from '../../../src/adapters/rows/group-commit.ts'
 import { bytesOf, put, textOf } from '../../../src/conformance/storage-tools.ts'
-import { StoreError } from '../../../src/core/errors.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
 import {
   commitBatchesMax,
   commitBytesMax,
   commitQueueBytesMax,
   commitRetryFailuresMax
-} from '../../../src/core/limits.ts'
+} from '../../../src/dynamo/core/limits.ts'
 
 const turn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 

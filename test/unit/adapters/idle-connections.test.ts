@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { IdleConnections } from '../../../src/adapters/libp2p/dialling/idle-connections.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { distantIdleMs } from '../../../src/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { distantIdleMs } from '../../../src/dynamo/core/limits.ts'
 
 const [ada, ben, cyd] = ['ada', 'ben', 'cyd'] as [PeerId, PeerId, PeerId]
 

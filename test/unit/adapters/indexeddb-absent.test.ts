@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { indexedDbStorage } from '../../../src/adapters/indexeddb/indexeddb-storage.ts'
-import type { StoreError } from '../../../src/core/errors.ts'
+import type { StoreError } from '../../../src/dynamo/core/errors.ts'
 
 test('without IndexedDB, opening fails and says to choose memory storage', async () => {
   const storage = indexedDbStorage('shop')

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder } from '../../../src/adapters/libp2p/sessions/frame-decoder.ts'
-import { concatBytes, toHex } from '../../../src/core/bytes/bytes.ts'
-import { frameBytesMax } from '../../../src/core/limits.ts'
+import { concatBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { frameBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { sample } from '../../setup/sample.ts'
 
 function prefixOf(length: number): number[] {

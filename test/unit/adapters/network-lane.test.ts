@@ -5,10 +5,10 @@ import {
   type LaneStream,
   type StreamData
 } from '../../../src/adapters/libp2p/sessions/lane.ts'
-import { toHex } from '../../../src/core/bytes/bytes.ts'
-import type { Writer } from '../../../src/core/bytes/codec.ts'
-import type { StoreError } from '../../../src/core/errors.ts'
-import { laneQueueBytesMax, scratchBuffersMax } from '../../../src/core/limits.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { StoreError } from '../../../src/dynamo/core/errors.ts'
+import { laneQueueBytesMax, scratchBuffersMax } from '../../../src/dynamo/core/limits.ts'
 import { settled } from '../../setup/virtual-clock.ts'
 
 type Listener = (event: { readonly data: StreamData }) => void

@@ -1,7 +1,7 @@
 import { describe, test } from 'vitest'
 import { memoryHub } from '../../../src/adapters/memory/memory-network.ts'
 import { networkConformance } from '../../../src/conformance/network.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 
 describe('the memory network passes the conformance suite', () => {
   networkConformance({

@@ -6,7 +6,7 @@ import { StreamStateError, type Logger, type MessageStream } from '@libp2p/inter
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
 import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/patches/muxer.ts'
-import { strangerFramesMax, unreadFramesMax } from '../../../src/core/limits.ts'
+import { strangerFramesMax, unreadFramesMax } from '../../../src/dynamo/core/limits.ts'
 
 function silent(): void {}
 const log: Logger = Object.assign(silent, {

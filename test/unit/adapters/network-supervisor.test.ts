@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { ConnectionSupervisor } from '../../../src/adapters/libp2p/dialling/connection-supervisor.ts'
-import { PeerListError } from '../../../src/adapters/libp2p/dialling/peer-list.ts'
+import { PeerListError } from '../../../src/adapters/libp2p/peer-list.ts'
 import type { Reach } from '../../../src/adapters/libp2p/reach.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { StoreError } from '../../../src/core/errors.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { dialsMax } from '../../../src/core/limits.ts'
+import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { dialsMax } from '../../../src/dynamo/core/limits.ts'
 import { settled, virtualClock } from '../../setup/virtual-clock.ts'
 
 const ids = Array.from(

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { keyBytes, keyText, prefixEnd } from '../../../src/adapters/rows/key-text.ts'
 import { crc32c, decodeRow, valueBytesOf } from '../../../src/adapters/rows/row-checksum.ts'
 import { encodeRow } from '../../../src/adapters/rows/row-writing.ts'
-import { compareBytes, toHex } from '../../../src/core/bytes/bytes.ts'
-import { crc32 } from '../../../src/core/bytes/crc32.ts'
+import { compareBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { crc32 } from '../../../src/dynamo/core/bytes/crc32.ts'
 
 const bytes = fc.uint8Array({ maxLength: 70 })
 

@@ -13,13 +13,13 @@ import {
 } from '../../../src/entry/actions.ts'
 import { counter, flag, type Peer } from '../../../src/entry/public.ts'
 import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
-import { newId } from '../../../src/bindings/actions/stored.ts'
+import { newId } from '../../../src/app/actions/stored.ts'
 import {
   answersList,
   begunList,
   inboxGroupOf,
   inboxList
-} from '../../../src/support/action-keys.ts'
+} from '../../../src/store/support/action-keys.ts'
 import { patienceMs } from '../../setup/patience.ts'
 
 const patient = { timeout: patienceMs, interval: 5 }

@@ -1,11 +1,6 @@
 /** The calls of `agree` on one server. `test/simulated/rules/` has several back ends and faults. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import {
-  continued,
-  includes,
-  type Ballot,
-  type Lineage
-} from '../../../src/bindings/agree/ballots.ts'
+import { continued, includes, type Ballot, type Lineage } from '../../../src/app/agree/ballots.ts'
 import { agree } from '../../../src/entry/agree.ts'
 import { testCluster, type TestCluster } from '../../../src/entry/testing.ts'
 

@@ -1,6 +1,6 @@
 /** The CSV of an app's downloads. */
 import { expect, test } from 'vitest'
-import { csvOf } from '../../../src/bindings/csv/write.ts'
+import { csvOf } from '../../../src/app/csv/write.ts'
 
 test('no text begins a formula, and a negative number stays a number', () => {
   expect(csvOf([['=1+1', 'a;=b', 'a "b"', -2]])).toBe(`\uFEFF"'=1+1","a;'=b","a ""b""",-2\r\n`)

@@ -1,6 +1,6 @@
 /** When the changes of an app wait for each other. */
 import { expect, test } from 'vitest'
-import { Gathering } from '../../../src/bindings/jobs/gathering.ts'
+import { Gathering } from '../../../src/app/jobs/gathering.ts'
 
 const timesMs = (apartMs: number) => Array.from({ length: 200 }, (_, at) => 1 + at * apartMs)
 

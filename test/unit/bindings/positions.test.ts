@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { positionBetween, rankOf } from '../../../src/bindings/order/positions.ts'
+import { positionBetween, rankOf } from '../../../src/app/order/positions.ts'
 import {
   inColumns,
   inOrder,

@@ -1,8 +1,8 @@
 /** A later run gets the true result of a step from its record, or fails. */
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import { KeptResult } from '../../../src/bindings/actions/kept-result.ts'
-import { recordOf, resultOf } from '../../../src/bindings/actions/step-record.ts'
+import { KeptResult } from '../../../src/app/actions/kept-result.ts'
+import { recordOf, resultOf } from '../../../src/app/actions/step-record.ts'
 
 const lacking = new Error('The record lacks that.')
 const fail = (): never => {

@@ -27,7 +27,7 @@ import {
   type Peer
 } from '../../../src/entry/public.ts'
 import { dynameshOptions } from '../../../src/entry/tanstack.ts'
-import { rebased } from '../../../src/store/collections/data-types/rebase.ts'
+import { rebased } from '../../../src/store/crdt/rebase.ts'
 import { sample } from '../../setup/sample.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { reconnect, twoUsers } from './devices.ts'

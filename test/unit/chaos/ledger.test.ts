@@ -1,9 +1,9 @@
 /** The ledger of the chaos run must detect lost writes and raise no false alarms. */
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { Actor, RequestId } from '../../../src/core/identifiers.ts'
-import { nothingSuperseded, type WholeRecord } from '../../../src/core/versions/record.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Actor, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { nothingSuperseded, type WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
 import type { TrueWrite } from '../../../src/simulation/checks/causal-history.ts'
 import { Ledger } from '../../long/chaos/ledger.ts'
 

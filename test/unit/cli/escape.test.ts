@@ -1,14 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { keyText, printable, printableJson, printableLines } from '../../../src/support/escape.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { typedKey } from '../../../src/cli/requests/request-options.ts'
+import {
+  keyText,
+  printable,
+  printableJson,
+  printableLines
+} from '../../../src/store/support/escape.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { typedKey } from '../../../src/cli/data/requests/request-options.ts'
 import {
   invocationText,
   shellQuoted,
   typedPath
-} from '../../../src/cli/invocation/invocation-text.ts'
-import { table } from '../../../src/cli/terminal/table.ts'
+} from '../../../src/cli/shell/invocation/invocation-text.ts'
+import { table } from '../../../src/cli/shell/terminal/table.ts'
 import { sample } from '../../setup/sample.ts'
 
 const unsafe = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u

@@ -1,8 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { isMoved, MoveLines, movesText, timeText } from '../../../src/cli/report/move-lines.ts'
-import { MoveRate } from '../../../src/cli/report/move-rate.ts'
-import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
-import type { MoveCount, MoveProgress } from '../../../src/protocol/machine/move-progress.ts'
+import {
+  isMoved,
+  MoveLines,
+  movesText,
+  timeText
+} from '../../../src/cli/shell/report/move-lines.ts'
+import { MoveRate } from '../../../src/cli/shell/report/move-rate.ts'
+import type { Terminal } from '../../../src/cli/shell/terminal/terminal.ts'
+import type { MoveCount, MoveProgress } from '../../../src/dynamo/protocol/machine/move-progress.ts'
 
 const count = (
   partitions: number,

@@ -9,12 +9,12 @@ import {
   nextStamp,
   truncated,
   withDots
-} from '../../../src/core/versions/causal-context.ts'
-import { descends } from '../../../src/core/versions/order.ts'
-import { withDot, mayFollow } from '../../../src/core/versions/coordinated-puts.ts'
-import { compareDots, formatDot, type Dot } from '../../../src/core/versions/dot.ts'
-import { type Actor, type ReplicaId, actorOf } from '../../../src/core/identifiers.ts'
-import { counterMax } from '../../../src/core/limits.ts'
+} from '../../../src/dynamo/core/versions/causal-context.ts'
+import { descends } from '../../../src/dynamo/core/versions/order.ts'
+import { withDot, mayFollow } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
+import { compareDots, formatDot, type Dot } from '../../../src/dynamo/core/versions/dot.ts'
+import { type Actor, type ReplicaId, actorOf } from '../../../src/dynamo/core/identifiers.ts'
+import { counterMax } from '../../../src/dynamo/core/limits.ts'
 import { sample } from '../../setup/sample.ts'
 
 const actors: readonly Actor[] = [1, 2, 3].map(epoch =>

@@ -10,18 +10,18 @@ import {
   type CausalContext,
   emptyContext,
   stampOf
-} from '../../../src/core/versions/causal-context.ts'
-import { type ReplicaId, type RequestId, actorOf } from '../../../src/core/identifiers.ts'
-import { contextActorsMax } from '../../../src/core/limits.ts'
-import type { Dot } from '../../../src/core/versions/dot.ts'
+} from '../../../src/dynamo/core/versions/causal-context.ts'
+import { type ReplicaId, type RequestId, actorOf } from '../../../src/dynamo/core/identifiers.ts'
+import { contextActorsMax } from '../../../src/dynamo/core/limits.ts'
+import type { Dot } from '../../../src/dynamo/core/versions/dot.ts'
 import {
   emptyRecord,
   maximalSiblings,
   mergeWithin,
   type StoredRecord
-} from '../../../src/core/versions/record.ts'
-import { deltaOf, afterPut } from '../../../src/core/versions/puts.ts'
-import { mayFollow } from '../../../src/core/versions/coordinated-puts.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { deltaOf, afterPut } from '../../../src/dynamo/core/versions/puts.ts'
+import { mayFollow } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
 
 /** A write event: its place in the order in which the test made them. */
 export type Event = number

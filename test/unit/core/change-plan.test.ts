@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ringChange, type RingChange } from '../../../src/core/ring/change-plan.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { createRing, type Ring, type RingMember } from '../../../src/core/ring/ring.ts'
+import { ringChange, type RingChange } from '../../../src/dynamo/core/ring/change-plan.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { createRing, type Ring, type RingMember } from '../../../src/dynamo/core/ring/ring.ts'
 import { sample } from '../../setup/sample.ts'
 import { loads, moved, options, partitionsOf, peers } from '../../setup/ring-fixtures.ts'
 

@@ -1,7 +1,7 @@
 /** The heap against a list that is sorted again each time. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { DeadlineQueue } from '../../../src/core/containers/deadline-queue.ts'
+import { DeadlineQueue } from '../../../src/dynamo/core/containers/deadline-queue.ts'
 import { sample } from '../../setup/sample.ts'
 
 const steps = fc.array(

@@ -1,7 +1,7 @@
 /** `dynamesh/core` as programs of commit ab2b810 used it. */
 /* oxlint-disable typescript/no-deprecated -- what is deprecated must still work */
 import { expect, test } from 'vitest'
-import { heldSiblingsMax } from '../../../src/core/limits.ts'
+import { heldSiblingsMax } from '../../../src/dynamo/core/limits.ts'
 import * as core from '../../../src/entry/core.ts'
 
 const {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { FairShare } from '../../../src/core/fair-share.ts'
+import { FairShare } from '../../../src/dynamo/core/fair-share.ts'
 
 test('a holder that asks for everything gets half, which leaves room for later holders', () => {
   const share = new FairShare<string>()

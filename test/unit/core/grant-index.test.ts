@@ -1,8 +1,8 @@
 /** The index of a ticket's grants answers as a look at each grant would. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { grantsKey, keepsReading, type Grant } from '../../../src/core/members/grants.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { grantsKey, keepsReading, type Grant } from '../../../src/dynamo/core/members/grants.ts'
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':'), maxLength: 4 })
 

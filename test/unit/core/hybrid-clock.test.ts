@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { hybridTime, wallTimeMs } from '../../../src/core/versions/hybrid-clock.ts'
+import { hybridTime, wallTimeMs } from '../../../src/dynamo/core/versions/hybrid-clock.ts'
 
 const NOVEMBER_2026 = 1_793_000_000_000
 const TEN_YEARS = 10 * 365 * 86_400_000

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import { memberNamed } from '../../../src/core/members/member-name.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { memberNamed } from '../../../src/dynamo/core/members/member-name.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/dynamo/core/members/member-status.ts'
 
 const [ada, ben, cyd] = ['12D3KooWAda4567890', '12D3KooWBen4567890', '12D3KooWCyd1112222'] as [
   PeerId,

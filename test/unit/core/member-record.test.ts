@@ -4,10 +4,10 @@ import {
   ed25519Identity,
   ed25519Verifier
 } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { equalBytes } from '../../../src/core/bytes/bytes.ts'
-import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
+import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { Reader, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   checkMember,
   compareMembers,
@@ -24,8 +24,8 @@ import {
   signMember,
   type MemberRecord,
   type UnsignedMember
-} from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/dynamo/core/members/member-status.ts'
 import { sample } from '../../setup/sample.ts'
 
 const cluster = 'shop'

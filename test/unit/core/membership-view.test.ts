@@ -1,16 +1,20 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { goneMembersMax, membersMax } from '../../../src/dynamo/core/limits.ts'
 import {
   evictedSequence,
   evictionOf,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
-import type { MembershipView } from '../../../src/core/members/membership-view.ts'
-import { emptyView, mergeMember, ringMembers } from '../../../src/core/members/membership-view.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/dynamo/core/members/member-status.ts'
+import type { MembershipView } from '../../../src/dynamo/core/members/membership-view.ts'
+import {
+  emptyView,
+  mergeMember,
+  ringMembers
+} from '../../../src/dynamo/core/members/membership-view.ts'
 import { sample } from '../../setup/sample.ts'
 
 const statuses: readonly MemberStatus[] = ['joining', 'up', 'leaving', 'left', 'evicted']

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
-import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
-import { prefixOf } from '../../../src/core/merkle/trie-node.ts'
-import type { TrieSum } from '../../../src/core/merkle/trie-sum.ts'
+import { md5, sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { MerkleTrie } from '../../../src/dynamo/core/merkle/merkle-trie.ts'
+import { prefixOf } from '../../../src/dynamo/core/merkle/trie-node.ts'
+import type { TrieSum } from '../../../src/dynamo/core/merkle/trie-sum.ts'
 import { sample } from '../../setup/sample.ts'
 
 const partitions = 16

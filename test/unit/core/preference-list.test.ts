@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Walk } from '../../../src/core/ring/preference-list.ts'
-import { walksCachedMax } from '../../../src/core/limits.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { createRing } from '../../../src/core/ring/ring.ts'
-import { tokenDistance, tokenSeeds } from '../../../src/core/ring/token.ts'
+import { Walk } from '../../../src/dynamo/core/ring/preference-list.ts'
+import { walksCachedMax } from '../../../src/dynamo/core/limits.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { createRing } from '../../../src/dynamo/core/ring/ring.ts'
+import { tokenDistance, tokenSeeds } from '../../../src/dynamo/core/ring/token.ts'
 import { options, partitionsOf, peers } from '../../setup/ring-fixtures.ts'
 
 const seedsOf = (count: number, weight = 1) =>

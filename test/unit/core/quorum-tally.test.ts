@@ -1,7 +1,7 @@
 /** The tally against a model that keeps every answer and counts at the end. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   acknowledge,
   ask,
@@ -10,7 +10,7 @@ import {
   quorumTally,
   wasAsked,
   type QuorumTally
-} from '../../../src/core/quorum-tally.ts'
+} from '../../../src/dynamo/core/quorum-tally.ts'
 import { sample } from '../../setup/sample.ts'
 
 const names = ['ada', 'ben', 'cyd', 'dee', 'eve'] as PeerId[]

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RecentMap } from '../../../src/core/containers/recent-map.ts'
+import { RecentMap } from '../../../src/dynamo/core/containers/recent-map.ts'
 
 test('a recent map evicts its oldest entries, and no more than it must', () => {
   const map = new RecentMap<string, number>(2)

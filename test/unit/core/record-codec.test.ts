@@ -1,22 +1,22 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { equalBytes } from '../../../src/core/bytes/bytes.ts'
-import { emptyContext, withDots } from '../../../src/core/versions/causal-context.ts'
-import { Reader, Writer } from '../../../src/core/bytes/codec.ts'
-import { readDot, writeContext, writeDot } from '../../../src/core/versions/context-codec.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { type ReplicaId, actorOf } from '../../../src/core/identifiers.ts'
-import { counterMax, valueBytesMax } from '../../../src/core/limits.ts'
+import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { emptyContext, withDots } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { Reader, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { readDot, writeContext, writeDot } from '../../../src/dynamo/core/versions/context-codec.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { type ReplicaId, actorOf } from '../../../src/dynamo/core/identifiers.ts'
+import { counterMax, valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import {
   emptyRecord,
   nothingSuperseded,
   type Sibling,
   type StoredRecord
-} from '../../../src/core/versions/record.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { decodeRecord, readWholeRecord } from '../../../src/core/versions/record-codec.ts'
-import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
-import { sizesOnly } from '../../../src/core/versions/record-excerpts.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { decodeRecord, readWholeRecord } from '../../../src/dynamo/core/versions/record-codec.ts'
+import { encodeRecord } from '../../../src/dynamo/core/versions/record-writing.ts'
+import { sizesOnly } from '../../../src/dynamo/core/versions/record-excerpts.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 

@@ -1,17 +1,17 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { partBytesMaxDefault } from '../../../src/core/limits.ts'
-import { formatDot } from '../../../src/core/versions/dot.ts'
+import { partBytesMaxDefault } from '../../../src/dynamo/core/limits.ts'
+import { formatDot } from '../../../src/dynamo/core/versions/dot.ts'
 import {
   emptyRecord,
   mergeRecords,
   type Sibling,
   type StoredRecord
-} from '../../../src/core/versions/record.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { missingParts } from '../../../src/core/versions/record-parts.ts'
-import { mergeHeld } from '../../../src/core/versions/held-records.ts'
-import { isWhole } from '../../../src/core/versions/record-values.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { missingParts } from '../../../src/dynamo/core/versions/record-parts.ts'
+import { mergeHeld } from '../../../src/dynamo/core/versions/held-records.ts'
+import { isWhole } from '../../../src/dynamo/core/versions/record-values.ts'
 import { sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, type Operation } from './causal-history-model.ts'
 

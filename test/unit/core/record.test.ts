@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { toHex } from '../../../src/core/bytes/bytes.ts'
-import { covers, emptyContext } from '../../../src/core/versions/causal-context.ts'
-import type { Actor } from '../../../src/core/identifiers.ts'
-import { compareDots } from '../../../src/core/versions/dot.ts'
-import { supersededWritesMax } from '../../../src/core/limits.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { covers, emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import type { Actor } from '../../../src/dynamo/core/identifiers.ts'
+import { compareDots } from '../../../src/dynamo/core/versions/dot.ts'
+import { supersededWritesMax } from '../../../src/dynamo/core/limits.ts'
 import {
   emptyRecord,
   isDeleted,
@@ -13,12 +13,12 @@ import {
   recordExpiryMs,
   type Sibling,
   type StoredRecord
-} from '../../../src/core/versions/record.ts'
-import { writeOf, compareRecords } from '../../../src/core/versions/order.ts'
-import { deltaOf, putSibling } from '../../../src/core/versions/puts.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
-import { withValues } from '../../../src/core/versions/record-values.ts'
-import { encodeRecord } from '../../../src/core/versions/record-writing.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { writeOf, compareRecords } from '../../../src/dynamo/core/versions/order.ts'
+import { deltaOf, putSibling } from '../../../src/dynamo/core/versions/puts.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { withValues } from '../../../src/dynamo/core/versions/record-values.ts'
+import { encodeRecord } from '../../../src/dynamo/core/versions/record-writing.ts'
 import { sample } from '../../setup/sample.ts'
 import {
   type Operation,

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { actorOf, type ReplicaId, type RequestId } from '../../../src/core/identifiers.ts'
-import { latestWritesMin, seriesMax, supersededWritesMax } from '../../../src/core/limits.ts'
-import type { SupersededWrite } from '../../../src/core/versions/record.ts'
-import { remembered } from '../../../src/core/versions/remembered-writes.ts'
-import { nextInSeries, seriesOf } from '../../../src/core/versions/series.ts'
-import { unknownDot } from '../../../src/core/versions/dot.ts'
+import { actorOf, type ReplicaId, type RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { latestWritesMin, seriesMax, supersededWritesMax } from '../../../src/dynamo/core/limits.ts'
+import type { SupersededWrite } from '../../../src/dynamo/core/versions/record.ts'
+import { remembered } from '../../../src/dynamo/core/versions/remembered-writes.ts'
+import { nextInSeries, seriesOf } from '../../../src/dynamo/core/versions/series.ts'
+import { unknownDot } from '../../../src/dynamo/core/versions/dot.ts'
 
 const hex = (number: number, digits: number) => number.toString(16).padStart(digits, '0')
 

@@ -3,8 +3,8 @@
  * checked for several sets of peer ids.
  */
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { createRing, type Ring, type RingMember } from '../../../src/core/ring/ring.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { createRing, type Ring, type RingMember } from '../../../src/dynamo/core/ring/ring.ts'
 import { sampleOf } from '../../setup/sample.ts'
 import { loads, moved, options, partitionsOf, peers } from '../../setup/ring-fixtures.ts'
 

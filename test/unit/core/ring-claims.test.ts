@@ -3,7 +3,7 @@
  * `npm run bench -- claim` prints the figures.
  */
 import { describe, expect, test } from 'vitest'
-import { createRing } from '../../../src/core/ring/ring.ts'
+import { createRing } from '../../../src/dynamo/core/ring/ring.ts'
 import { sampleOf } from '../../setup/sample.ts'
 import {
   claimChanges,

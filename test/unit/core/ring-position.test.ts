@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { fromHex, toHex } from '../../../src/core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { partitionOf, position } from '../../../src/core/ring/position.ts'
+import { fromHex, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { partitionOf, position } from '../../../src/dynamo/core/ring/position.ts'
 
 describe('position', () => {
   test.each([

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { createRing, type RingMember } from '../../../src/core/ring/ring.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { createRing, type RingMember } from '../../../src/dynamo/core/ring/ring.ts'
 import { sample } from '../../setup/sample.ts'
 import {
   golden,

@@ -4,16 +4,16 @@ import {
   ed25519Identity,
   ed25519Verifier
 } from '../../../src/adapters/identity/ed25519-identity.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   checkTicket,
   issueTicket,
   memberTerms,
   type Admittance,
   type TicketTerms
-} from '../../../src/core/members/ticket.ts'
+} from '../../../src/dynamo/core/members/ticket.ts'
 import { sample } from '../../setup/sample.ts'
 
 const [oldKey, newKey, strangersKey, ada, ben] = [1, 2, 3, 4, 5].map(seed =>

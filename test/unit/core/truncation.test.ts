@@ -5,20 +5,20 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { actorOf, type ReplicaId } from '../../../src/core/identifiers.ts'
-import { contextActorsMax, siblingsMax } from '../../../src/core/limits.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { contextSeal } from '../../../src/core/versions/context-token.ts'
-import { sealContext } from '../../../src/core/versions/context-seal.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { actorOf, type ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { contextActorsMax, siblingsMax } from '../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { contextSeal } from '../../../src/dynamo/core/versions/context-token.ts'
+import { sealContext } from '../../../src/dynamo/core/versions/context-seal.ts'
 import {
   emptyRecord,
   mergeRecords,
   seenOf,
   type StoredRecord
-} from '../../../src/core/versions/record.ts'
-import { deltaOf } from '../../../src/core/versions/puts.ts'
-import { recordHash } from '../../../src/core/versions/record-hash.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { deltaOf } from '../../../src/dynamo/core/versions/puts.ts'
+import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
 import { long, sample } from '../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
 

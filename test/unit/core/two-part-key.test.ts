@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareBytes } from '../../../src/core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import { md5 } from '../../../src/core/bytes/hash.ts'
-import { partitionOf, position } from '../../../src/core/ring/position.ts'
-import { itemKey, listPrefix, partsOf } from '../../../src/core/ring/two-part-key.ts'
+import { compareBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import { md5 } from '../../../src/dynamo/core/bytes/hash.ts'
+import { partitionOf, position } from '../../../src/dynamo/core/ring/position.ts'
+import { itemKey, listPrefix, partsOf } from '../../../src/dynamo/core/ring/two-part-key.ts'
 
 const part = fc.uint8Array({ minLength: 1, maxLength: 300 })
 

@@ -3,9 +3,9 @@ import {
   backgroundRecordsPerSecondMax,
   backgroundRecordsPerSecondMin,
   foregroundTargetMs
-} from '../../../src/core/limits.ts'
-import { AdmissionControl } from '../../../src/protocol/machine/admission-control.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
+} from '../../../src/dynamo/core/limits.ts'
+import { AdmissionControl } from '../../../src/dynamo/protocol/machine/admission-control.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
 
 const io = new Io(0)
 let admission: AdmissionControl

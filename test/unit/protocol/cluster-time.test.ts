@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClusterTime } from '../../../src/protocol/membership/cluster-time.ts'
+import { ClusterTime } from '../../../src/dynamo/protocol/membership/cluster-time.ts'
 
 test('a write has no time after a sleep that is long beside the grace period, so its tombstone is not reaped early', () => {
   const time = new ClusterTime(undefined, 60_000)

@@ -4,13 +4,17 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { md5, sha256 } from '../../../src/core/bytes/hash.ts'
-import type { Compared } from '../../../src/protocol/partition/comparison.ts'
-import { sharedPartitions } from '../../../src/protocol/partition/co-owners.ts'
-import type { MemberPeer } from '../../../src/protocol/roles/member-peer.ts'
-import { readMessage, type Message, type TrieNode } from '../../../src/protocol/wire/messages.ts'
-import { placeBits, type Prefix } from '../../../src/protocol/wire/trie-lists.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { md5, sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
+import type { Compared } from '../../../src/dynamo/protocol/partition/comparison.ts'
+import { sharedPartitions } from '../../../src/dynamo/protocol/partition/co-owners.ts'
+import type { MemberPeer } from '../../../src/dynamo/protocol/roles/member-peer.ts'
+import {
+  readMessage,
+  type Message,
+  type TrieNode
+} from '../../../src/dynamo/protocol/wire/messages.ts'
+import { placeBits, type Prefix } from '../../../src/dynamo/protocol/wire/trie-lists.ts'
 import { bytesOf } from '../../setup/message-arbitraries.ts'
 import { compare, peerNames, peerOf } from '../../setup/peer-of.ts'
 

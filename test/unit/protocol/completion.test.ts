@@ -1,8 +1,8 @@
 /** Which peers are told that their handoff is complete, and which requests for that are dropped. */
 import { expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { digestOfBoth } from '../../../src/protocol/membership/rings.ts'
-import type { Message } from '../../../src/protocol/wire/messages.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { digestOfBoth } from '../../../src/dynamo/protocol/membership/rings.ts'
+import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { now, peerNames, peerOf } from '../../setup/peer-of.ts'
 
 test('the completion request of a peer that goes away is dropped, and the peer is answered when it returns and asks again', () => {

@@ -1,12 +1,12 @@
 /** The contact note round-trips through its encoding, and damaged bytes decode to nothing. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   decodeNote,
   encodeNote,
   type ContactNote
-} from '../../../src/protocol/membership/contact-note.ts'
+} from '../../../src/dynamo/protocol/membership/contact-note.ts'
 
 const note: ContactNote = {
   timeMs: 5,

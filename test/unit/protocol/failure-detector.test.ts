@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import type { Effect } from '../../../src/protocol/machine/effect.ts'
-import { Io, type Instant } from '../../../src/protocol/machine/io.ts'
-import { FailureDetector } from '../../../src/protocol/membership/failure-detector.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Effect } from '../../../src/dynamo/protocol/machine/effect.ts'
+import { Io, type Instant } from '../../../src/dynamo/protocol/machine/io.ts'
+import { FailureDetector } from '../../../src/dynamo/protocol/membership/failure-detector.ts'
 
 const ben = 'ben' as PeerId
 

@@ -1,28 +1,28 @@
 /** The pure parts of a feed: packed pages, cursors, and the sums of a list. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { concatBytes, equalBytes } from '../../../src/core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../../src/core/bytes/codec.ts'
-import type { Actor } from '../../../src/core/identifiers.ts'
-import { cursorStatesMax } from '../../../src/core/limits.ts'
-import { itemKey, listPrefix } from '../../../src/core/ring/two-part-key.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
+import { concatBytes, equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { Actor } from '../../../src/dynamo/core/identifiers.ts'
+import { cursorStatesMax } from '../../../src/dynamo/core/limits.ts'
+import { itemKey, listPrefix } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
 import {
   emptyRecord,
   maximalSiblings,
   type WholeRecord
-} from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
+} from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
 import {
   advanced,
   decodeCursor,
   encodeCursor,
   type Cursor
-} from '../../../src/protocol/feed/cursor.ts'
-import { checkOf, sumOf } from '../../../src/protocol/feed/list-sums.ts'
-import { unpack } from '../../../src/protocol/feed/packing.ts'
-import { unpackItems } from '../../../src/protocol/feed/page-items.ts'
-import { pack, packItems } from '../../../src/protocol/feed/page-packer.ts'
+} from '../../../src/dynamo/protocol/feed/cursor.ts'
+import { checkOf, sumOf } from '../../../src/dynamo/protocol/feed/list-sums.ts'
+import { unpack } from '../../../src/dynamo/protocol/feed/packing.ts'
+import { unpackItems } from '../../../src/dynamo/protocol/feed/page-items.ts'
+import { pack, packItems } from '../../../src/dynamo/protocol/feed/page-packer.ts'
 import { aRequest } from '../../setup/cast.ts'
 
 const name = encodeUtf8('todos')

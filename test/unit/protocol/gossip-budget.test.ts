@@ -1,10 +1,10 @@
 /** Outdated gossip is reported as a replay only if its sender repeats it. */
 import { expect, test } from 'vitest'
-import { gossipPerSecondMax } from '../../../src/core/limits.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
-import { Witness } from '../../../src/protocol/machine/witness.ts'
-import { GossipBudget } from '../../../src/protocol/membership/gossip-budget.ts'
+import { gossipPerSecondMax } from '../../../src/dynamo/core/limits.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
+import { Witness } from '../../../src/dynamo/protocol/machine/witness.ts'
+import { GossipBudget } from '../../../src/dynamo/protocol/membership/gossip-budget.ts'
 import { peerName } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { now } from '../../setup/peer-of.ts'
 

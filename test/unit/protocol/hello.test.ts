@@ -1,12 +1,12 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Writer } from '../../../src/core/bytes/codec.ts'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
+import { Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
 import {
   encodeMember,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
 import {
   decodeHello,
   encodeHello,
@@ -14,8 +14,8 @@ import {
   judgeHello,
   type ClusterConfiguration,
   type Greeting
-} from '../../../src/protocol/membership/hello.ts'
-import { protocolVersions } from '../../../src/protocol/wire/versions.ts'
+} from '../../../src/dynamo/protocol/membership/hello.ts'
+import { protocolVersions } from '../../../src/dynamo/protocol/wire/versions.ts'
 import {
   simulatedSigner,
   simulatedVerifier

@@ -3,23 +3,31 @@
  * and are answered later. A scan reads in one step and is answered in another. The peer can crash
  * between any two steps.
  */
-import { toMapKey } from '../../../src/core/bytes/bytes.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import type { Actor, RequestId } from '../../../src/core/identifiers.ts'
-import { MerkleTrie } from '../../../src/core/merkle/merkle-trie.ts'
-import { recordHashBytes } from '../../../src/core/versions/record-hash.ts'
-import { emptyRecord } from '../../../src/core/versions/record.ts'
-import { putSibling } from '../../../src/core/versions/puts.ts'
-import type { BatchOperation, Effect, ScannedRow } from '../../../src/protocol/machine/effect.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
-import { spawn } from '../../../src/protocol/machine/task.ts'
-import { KeyIndex, type IndexChange } from '../../../src/protocol/partition/key-index.ts'
+import { toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import type { Actor, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import { MerkleTrie } from '../../../src/dynamo/core/merkle/merkle-trie.ts'
+import { recordHashBytes } from '../../../src/dynamo/core/versions/record-hash.ts'
+import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
+import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
+import type {
+  BatchOperation,
+  Effect,
+  ScannedRow
+} from '../../../src/dynamo/protocol/machine/effect.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
+import { spawn } from '../../../src/dynamo/protocol/machine/task.ts'
+import { KeyIndex, type IndexChange } from '../../../src/dynamo/protocol/partition/key-index.ts'
 import {
   partitionOfSumKey,
   sumOfRow,
   type StoredSums
-} from '../../../src/protocol/partition/partition-sums.ts'
-import { prefixes, type LocalRow, summedKey } from '../../../src/protocol/machine/storage-layout.ts'
+} from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import {
+  prefixes,
+  type LocalRow,
+  summedKey
+} from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 
 interface PendingWrite {
   readonly batch: readonly BatchOperation[]

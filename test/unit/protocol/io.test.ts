@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { Io, Timer } from '../../../src/protocol/machine/io.ts'
-import { all, Semaphore, spawn, wait, type Task } from '../../../src/protocol/machine/task.ts'
+import { Io, Timer } from '../../../src/dynamo/protocol/machine/io.ts'
+import {
+  all,
+  Semaphore,
+  spawn,
+  wait,
+  type Task
+} from '../../../src/dynamo/protocol/machine/task.ts'
 
 function wakeAt(io: Io, ms: number): void {
   io.begin({ ms, wallMs: ms })

@@ -3,17 +3,17 @@
  * of one.
  */
 import { describe, expect, test } from 'vitest'
-import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { goneMembersMax, membersMax } from '../../../src/core/limits.ts'
+import type { ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { goneMembersMax, membersMax } from '../../../src/dynamo/core/limits.ts'
 import {
   encodeMember,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import { viewOf, type MembershipView } from '../../../src/core/members/membership-view.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
-import { memberKey } from '../../../src/protocol/machine/storage-layout.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import { viewOf, type MembershipView } from '../../../src/dynamo/core/members/membership-view.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
+import { memberKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import {
   peerName,
   simulatedSigner,

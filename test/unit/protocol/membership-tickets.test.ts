@@ -3,17 +3,17 @@
  * peer forwards it.
  */
 import { describe, expect, test } from 'vitest'
-import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { gossipPerSecondMax } from '../../../src/core/limits.ts'
+import type { ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { gossipPerSecondMax } from '../../../src/dynamo/core/limits.ts'
 import {
   encodeMember,
   signMember,
   type MemberRecord
-} from '../../../src/core/members/member-record.ts'
-import { emptyView } from '../../../src/core/members/membership-view.ts'
-import { issueTicket } from '../../../src/core/members/ticket.ts'
-import { prng } from '../../../src/core/prng.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
+} from '../../../src/dynamo/core/members/member-record.ts'
+import { emptyView } from '../../../src/dynamo/core/members/membership-view.ts'
+import { issueTicket } from '../../../src/dynamo/core/members/ticket.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
 import {
   peerName,
   simulatedSigner,

@@ -6,16 +6,18 @@ import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
-import { isStoreError } from '../../../src/core/errors.ts'
-import { codecOf, uint } from '../../../src/protocol/wire/fields.ts'
-import { fetchOf, readMessage, type Message } from '../../../src/protocol/wire/messages.ts'
+import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import { codecOf, uint } from '../../../src/dynamo/protocol/wire/fields.ts'
+import { fetchOf, readMessage, type Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { sample } from '../../setup/sample.ts'
 import { withoutStacks } from '../../setup/without-stacks.ts'
 import { anyMessage, bytesOf, messagesByType } from '../../setup/message-arbitraries.ts'
 
 const described = protobuf
-  .parse(readFileSync(new URL('../../../src/protocol/wire/wire.proto', import.meta.url), 'utf8'))
+  .parse(
+    readFileSync(new URL('../../../src/dynamo/protocol/wire/wire.proto', import.meta.url), 'utf8')
+  )
   .root.lookupType('dynamesh.v1.Message')
 const types = Object.keys(messagesByType) as Message['type'][]
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import type { ReplicaId } from '../../../src/core/identifiers.ts'
-import { mintingIdMsMax } from '../../../src/core/limits.ts'
+import type { ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import { mintingIdMsMax } from '../../../src/dynamo/core/limits.ts'
 import {
   leaveMintingId,
   mintingIdOf,
   type MintingRun
-} from '../../../src/protocol/membership/left-minting-id.ts'
+} from '../../../src/dynamo/protocol/membership/left-minting-id.ts'
 
 const left = '0123456789abcdef' as ReplicaId
 const fresh = 'fedcba9876543210' as ReplicaId

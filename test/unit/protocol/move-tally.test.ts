@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { MoveTally } from '../../../src/protocol/handoff/move-tally.ts'
-import { Io } from '../../../src/protocol/machine/io.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { MoveTally } from '../../../src/dynamo/protocol/handoff/move-tally.ts'
+import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
 
 const other = 'other' as PeerId
 

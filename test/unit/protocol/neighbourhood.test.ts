@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
 import {
   emptyView,
   mergeMember,
   type MembershipView
-} from '../../../src/core/members/membership-view.ts'
-import { Neighbourhood } from '../../../src/protocol/membership/neighbourhood.ts'
-import { neighboursOf } from '../../../src/protocol/membership/wanted-peers.ts'
-import { ringMembers } from '../../../src/core/members/membership-view.ts'
-import { createRing } from '../../../src/core/ring/ring.ts'
+} from '../../../src/dynamo/core/members/membership-view.ts'
+import { Neighbourhood } from '../../../src/dynamo/protocol/membership/neighbourhood.ts'
+import { neighboursOf } from '../../../src/dynamo/protocol/membership/wanted-peers.ts'
+import { ringMembers } from '../../../src/dynamo/core/members/membership-view.ts'
+import { createRing } from '../../../src/dynamo/core/ring/ring.ts'
 import { now, peerOf } from '../../setup/peer-of.ts'
 
 const configuration = { cluster: 'shop', partitions: 1024, replicas: 3 }

@@ -1,11 +1,11 @@
 /** The two rings that follow from a view. */
 import { expect, test } from 'vitest'
-import type { PeerId, ReplicaId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import type { MemberStatus } from '../../../src/core/members/member-status.ts'
-import { viewOf, type MembershipView } from '../../../src/core/members/membership-view.ts'
-import { createRing, type Ring, type RingMember } from '../../../src/core/ring/ring.ts'
-import { ownersInBoth, ringsOf } from '../../../src/protocol/membership/rings.ts'
+import type { PeerId, ReplicaId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import type { MemberStatus } from '../../../src/dynamo/core/members/member-status.ts'
+import { viewOf, type MembershipView } from '../../../src/dynamo/core/members/membership-view.ts'
+import { createRing, type Ring, type RingMember } from '../../../src/dynamo/core/ring/ring.ts'
+import { ownersInBoth, ringsOf } from '../../../src/dynamo/protocol/membership/rings.ts'
 import { partitionsOf } from '../../setup/ring-fixtures.ts'
 
 const ringOf = (members: readonly RingMember[]): Ring =>

@@ -5,18 +5,22 @@
 import { readFileSync } from 'node:fs'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8, Writer } from '../../../src/core/bytes/codec.ts'
-import { emptyContext } from '../../../src/core/versions/causal-context.ts'
-import { withDot } from '../../../src/core/versions/coordinated-puts.ts'
-import type { Actor, PeerId, ReplicaId, RequestId } from '../../../src/core/identifiers.ts'
-import type { MemberRecord } from '../../../src/core/members/member-record.ts'
-import { issueTicket } from '../../../src/core/members/ticket.ts'
-import { listPrefix } from '../../../src/core/ring/two-part-key.ts'
-import type { WholeRecord } from '../../../src/core/versions/record.ts'
-import { type Message, readMessage, writeMessage } from '../../../src/protocol/wire/messages.ts'
+import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
+import { emptyContext } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { withDot } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
+import type { Actor, PeerId, ReplicaId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
+import type { MemberRecord } from '../../../src/dynamo/core/members/member-record.ts'
+import { issueTicket } from '../../../src/dynamo/core/members/ticket.ts'
+import { listPrefix } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import type { WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
+import {
+  type Message,
+  readMessage,
+  writeMessage
+} from '../../../src/dynamo/protocol/wire/messages.ts'
 
 const description = protobuf.parse(
-  readFileSync(new URL('../../../src/protocol/wire/wire.proto', import.meta.url), 'utf8')
+  readFileSync(new URL('../../../src/dynamo/protocol/wire/wire.proto', import.meta.url), 'utf8')
 ).root
 const described = description.lookupType('dynamesh.v1.Message')
 

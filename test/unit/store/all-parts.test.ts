@@ -1,9 +1,9 @@
 /** How a sign-out deletes the parts of several tabs. */
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
-import { StoreError, type ErrorCode } from '../../../src/core/errors.ts'
-import { AllParts } from '../../../src/store/device/all-parts.ts'
-import type { AskParts, PartsQuestion } from '../../../src/store/device/tab-parts.ts'
+import { StoreError, type ErrorCode } from '../../../src/dynamo/core/errors.ts'
+import { AllParts } from '../../../src/store/sync/device/all-parts.ts'
+import type { AskParts, PartsQuestion } from '../../../src/store/sync/device/tab-parts.ts'
 
 function twoTabs(codeOfFirst: ErrorCode) {
   const asked: PartsQuestion[] = []

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { callsAtOnceMin } from '../../../src/core/limits.ts'
-import { CallQueue, type Place } from '../../../src/store/engine/call-queue.ts'
+import { callsAtOnceMin } from '../../../src/dynamo/core/limits.ts'
+import { CallQueue, type Place } from '../../../src/store/engine/driver/call-queue.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 
 /** A queue whose calls note when they begin, and end when they are told to. */

@@ -1,10 +1,10 @@
 /** A collection's `check`, for an edit whose bytes are made more than once. */
 import { expect, test } from 'vitest'
-import { checkedFormat } from '../../../src/store/collections/checked-format.ts'
-import { Actors } from '../../../src/store/collections/data-types/actors.ts'
-import { text } from '../../../src/store/collections/data-types/data-types.ts'
-import { dataTypeFormat } from '../../../src/store/collections/formats.ts'
-import { textOf } from '../../../src/support/text.ts'
+import { checkedFormat } from '../../../src/store/peer/collections/checked-format.ts'
+import { Actors } from '../../../src/store/crdt/actors.ts'
+import { text } from '../../../src/store/crdt/data-types.ts'
+import { dataTypeFormat } from '../../../src/store/peer/collections/formats.ts'
+import { textOf } from '../../../src/store/support/text.ts'
 
 test('an update that is made again is checked again, since its function may give another value', () => {
   const format = checkedFormat(

@@ -1,9 +1,9 @@
 /** Which lists a start keeps in memory, so that they are not read from the disk a second time. */
 import { expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
-import { toMapKey } from '../../../src/core/bytes/bytes.ts'
-import { itemKey } from '../../../src/core/ring/two-part-key.ts'
-import { FirstScan } from '../../../src/store/local/first-scan.ts'
+import { toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { FirstScan } from '../../../src/store/sync/local/first-scan.ts'
 
 const [watched, other] = [Uint8Array.of(1), Uint8Array.of(2)]
 const value = new Uint8Array(1_000_000)

@@ -1,6 +1,6 @@
 /** The option `iceServers` as a function. */
 import { expect, test } from 'vitest'
-import { freshIceServers } from '../../../src/store/engine/fresh-ice-servers.ts'
+import { freshIceServers } from '../../../src/store/engine/driver/fresh-ice-servers.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 
 test('TURN credentials are renewed through a week, and the last ones are used while the function fails or hangs', async () => {

@@ -4,8 +4,8 @@ import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
 import { createInvite } from '../../../src/platforms/invite.ts'
 import type { InviteOptions } from '../../../src/store/api/invite.ts'
-import { inviteLink, inviteOf, readInvite } from '../../../src/store/invite/invite.ts'
-import { readNamedInvite } from '../../../src/store/invite/named-invite.ts'
+import { inviteLink, inviteOf, readInvite } from '../../../src/store/engine/invite/invite.ts'
+import { readNamedInvite } from '../../../src/store/engine/invite/named-invite.ts'
 
 const secret = 'k7mqp-x2vr9-hd4tn-8wzbe-c5yfj'
 const relays = ['https://relay.example', 'https://other.example:8443/relay']

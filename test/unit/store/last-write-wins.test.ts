@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { lastWritten } from '../../../src/support/last-write-wins.ts'
+import { lastWritten } from '../../../src/store/support/last-write-wins.ts'
 
 describe('the sibling that was written last', () => {
   test('is the one with the latest hybrid time', () => {

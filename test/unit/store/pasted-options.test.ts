@@ -3,15 +3,18 @@ import { runInNewContext } from 'node:vm'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describe, expect, test } from 'vitest'
 import { checkAddress, isLocal } from '../../../src/adapters/libp2p/addresses.ts'
-import { memberNamed } from '../../../src/core/members/member-name.ts'
+import { memberNamed } from '../../../src/dynamo/core/members/member-name.ts'
 import { browserDefaults } from '../../../src/platforms/browser/browser-defaults.ts'
 import { authorityOf, createKey, issueTicket } from '../../../src/platforms/nodejs/authority.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
-import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
-import { issuesOf } from '../../../src/store/collections/data-types/schema.ts'
-import { checkPeerOptions, type CheckedPeerOptions } from '../../../src/store/input/options.ts'
-import { addressCheck } from '../../../src/store/input/usable-addresses.ts'
-import { optionWarnings } from '../../../src/store/input/option-warnings.ts'
+import { parseTicketText, ticketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { issuesOf } from '../../../src/store/crdt/schema.ts'
+import {
+  checkPeerOptions,
+  type CheckedPeerOptions
+} from '../../../src/store/engine/input/options.ts'
+import { addressCheck } from '../../../src/store/engine/input/usable-addresses.ts'
+import { optionWarnings } from '../../../src/store/engine/input/option-warnings.ts'
 
 const [secret, key] = [createSecret(), createKey()]
 const authority = authorityOf(key)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { reclaimAfterRows, reclaimStretchRows } from '../../../src/core/limits.ts'
-import { SpaceReclaimer } from '../../../src/store/disk/space-reclaimer.ts'
+import { reclaimAfterRows, reclaimStretchRows } from '../../../src/dynamo/core/limits.ts'
+import { SpaceReclaimer } from '../../../src/store/engine/disk/space-reclaimer.ts'
 import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
 
 interface Asked {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { termsOf, type TicketTerms } from '../../../src/core/members/ticket.ts'
+import { termsOf, type TicketTerms } from '../../../src/dynamo/core/members/ticket.ts'
 import { authorityOf, createKey, issueTicket } from '../../../src/platforms/nodejs/authority.ts'
-import { rightsLost } from '../../../src/store/access/ticket-choice.ts'
-import { parseTicketText } from '../../../src/store/access/ticket-text.ts'
+import { rightsLost } from '../../../src/store/engine/access/ticket-choice.ts'
+import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
 import type { TicketGrant } from '../../../src/store/api/access.ts'
 
 const key = createKey()

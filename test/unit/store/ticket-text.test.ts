@@ -1,9 +1,9 @@
 /** The text of a ticket that this version cannot read. */
 import { expect, test } from 'vitest'
-import { concatBytes } from '../../../src/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/core/identifiers.ts'
-import { issueTicket, memberTerms } from '../../../src/core/members/ticket.ts'
-import { parseTicketText, ticketText } from '../../../src/store/access/ticket-text.ts'
+import { concatBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { issueTicket, memberTerms } from '../../../src/dynamo/core/members/ticket.ts'
+import { parseTicketText, ticketText } from '../../../src/store/engine/access/ticket-text.ts'
 
 test('a ticket with a field of a later format is refused as that, and one that is cut short is not', () => {
   const ticket = issueTicket('shop', 'peer' as PeerId, [{ sign: () => new Uint8Array(64) }], {

@@ -22,7 +22,7 @@ import {
   writeFile
 } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import { unlessMissing } from '../filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-engine.ts'
 import { closingFile } from '../closing-note.ts'

@@ -4,8 +4,8 @@
  */
 import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { StoreError } from '../../../core/errors.ts'
-import type { Storage } from '../../../ports/storage.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { filesystemError, unlessMissing } from '../filesystem-error.ts'
 import { filesystemStorage } from '../filesystem-storage.ts'
 import { LevelRepair, type SavedRows } from './level-repair.ts'

@@ -9,9 +9,9 @@
  * rows, and each opener looks for the copy. So a tab may be closed at any point.
  */
 import { openDB, unwrap, type IDBPDatabase } from 'idb'
-import { scanPageBytes } from '../../../core/limits.ts'
-import type { Logger } from '../../../ports/logger.ts'
-import type { Storage, StorageOperation } from '../../../ports/storage.ts'
+import { scanPageBytes } from '../../../dynamo/core/limits.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { lockedError } from '../../rows/lifecycle.ts'
 import { decodeRow } from '../../rows/row-checksum.ts'
 import { connectToCopy, copyNameOf, deleteDatabase, withTimeout, writing } from '../connection.ts'

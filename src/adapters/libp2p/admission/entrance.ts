@@ -4,7 +4,7 @@
  */
 import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
-import { ownPeerList } from '../dialling/peer-list.ts'
+import { ownPeerList } from '../peer-list.ts'
 import type { Stranger, Strangers } from './strangers.ts'
 import type { Entrance, EntranceNeeds } from '../transport-set.ts'
 

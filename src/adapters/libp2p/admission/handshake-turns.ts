@@ -12,9 +12,9 @@ import {
   familiarHostsMax,
   handshakesAtOnceMax,
   handshakesPerSecondMax
-} from '../../../core/limits.ts'
-import { RecentMap } from '../../../core/containers/recent-map.ts'
-import type { Clock } from '../../../ports/clock.ts'
+} from '../../../dynamo/core/limits.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 const everyMs = 1000 / handshakesPerSecondMax
 /** Time after which an address counts as new again. */

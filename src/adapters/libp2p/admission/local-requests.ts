@@ -7,7 +7,7 @@
  * program, and so does anything that forwards plain TCP. Only a secret keeps out those who come
  * that way.
  */
-import { proxyHeaderAmong } from '../../../core/forwarded.ts'
+import { proxyHeaderAmong } from '../../../dynamo/core/forwarded.ts'
 import { isLoopbackOrigin } from '../addresses.ts'
 
 /** The part of Node.js's request that is looked at. */

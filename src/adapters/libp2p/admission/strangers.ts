@@ -14,14 +14,14 @@
  * one whose handshake has begun: somebody who reopens each socket that was closed would otherwise
  * turn over all slots in a moment.
  */
-import type { Clock } from '../../../ports/clock.ts'
-import { RecentMap } from '../../../core/containers/recent-map.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import {
   familiarHostsMax,
   strangerBytesMax,
   strangersMax,
   strangersOfHostMax
-} from '../../../core/limits.ts'
+} from '../../../dynamo/core/limits.ts'
 import { byClient, HandshakeTurns } from './handshake-turns.ts'
 
 /** Longest handshake of a socket: some round trips of a slow link. */

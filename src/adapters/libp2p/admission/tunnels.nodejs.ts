@@ -9,7 +9,7 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { pipeline, type Duplex } from 'node:stream'
-import { tunnelsMax } from '../../../core/limits.ts'
+import { tunnelsMax } from '../../../dynamo/core/limits.ts'
 import { endpointOf, parseAddress } from '../addresses.ts'
 
 const connectTimeoutMs = 2000

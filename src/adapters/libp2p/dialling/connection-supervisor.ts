@@ -13,10 +13,10 @@
  * libp2p's own redialling gives up after one attempt over WebSockets and does not renew relay
  * reservations, hence this.
  */
-import type { PeerId } from '../../../core/identifiers.ts'
-import { dialsMax, membersMax } from '../../../core/limits.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import type { WantedPeer } from '../../../ports/network.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { dialsMax, membersMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { WantedPeer } from '../../../dynamo/ports/network.ts'
 import { parseAddress } from '../addresses.ts'
 import {
   backoffMs,
@@ -26,8 +26,8 @@ import {
   upgradeBackoff,
   type Backoff
 } from './backoff.ts'
-import { isUrl } from './join-url.ts'
-import { PeerListError } from './peer-list.ts'
+import { isUrl } from '../join-url.ts'
+import { PeerListError } from '../peer-list.ts'
 import { isBetter, reachOf, type Reach } from '../reach.ts'
 
 export interface SupervisorOptions {

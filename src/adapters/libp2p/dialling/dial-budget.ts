@@ -4,7 +4,7 @@
  * may run many peers, more often. Relayed dials are counted separately: dials to closed tabs must
  * not use up the budget of their relay.
  */
-import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../core/limits.ts'
+import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../dynamo/core/limits.ts'
 
 const minuteMs = 60_000
 

@@ -6,7 +6,7 @@
  * not out of reach for a minute, and WebRTC is tried on in the background. Addresses through relays
  * that are connected come before addresses through relays that would have to be dialled first.
  */
-import type { PeerId } from '../../../core/identifiers.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { inDialOrder, parseAddress, type ParsedAddress } from '../addresses.ts'
 import { isBetter, reachOf, type Reach } from '../reach.ts'
 

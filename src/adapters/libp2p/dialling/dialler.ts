@@ -3,11 +3,11 @@
  * is admitted.
  */
 import type { Libp2p } from '@libp2p/interface'
-import { StoreError, type ErrorCode } from '../../../core/errors.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Logger } from '../../../ports/logger.ts'
-import type { Metrics } from '../../../ports/metrics.ts'
-import type { Obstacle, Refusal } from '../../../ports/network.ts'
+import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Metrics } from '../../../dynamo/ports/metrics.ts'
+import type { Obstacle, Refusal } from '../../../dynamo/ports/network.ts'
 import {
   endpointOf,
   isLoopbackAddress,
@@ -18,7 +18,7 @@ import {
 import { DialBudget } from './dial-budget.ts'
 import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
 import { JoinAddresses } from './join-addresses.ts'
-import { isUrl } from './join-url.ts'
+import { isUrl } from '../join-url.ts'
 import {
   dialObstacle,
   listedObstacle,
@@ -27,7 +27,7 @@ import {
   unreadList,
   type ObstaclesOptions
 } from './obstacles.ts'
-import { fetchPeerList, webSocketAddress, type PeerList } from './peer-list.ts'
+import { fetchPeerList, webSocketAddress, type PeerList } from '../peer-list.ts'
 import { otherPeerWords } from '../patches/private-parts.ts'
 import { isBetter, type Reach } from '../reach.ts'
 import type { Session } from '../sessions/session.ts'

@@ -2,10 +2,10 @@
  * Peers without a standing connection. They are dialled on demand, and disconnected when idle or
  * when connections run short.
  */
-import type { Writer } from '../../../core/bytes/codec.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import type { Lane } from '../../../ports/network.ts'
+import type { Writer } from '../../../dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Lane } from '../../../dynamo/ports/network.ts'
 import { DialOnDemand } from '../../dial-on-demand.ts'
 import type { Dialler } from './dialler.ts'
 import { IdleConnections } from './idle-connections.ts'

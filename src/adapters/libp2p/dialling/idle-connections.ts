@@ -2,8 +2,8 @@
  * Picks the on-demand connections to close: idle ones, and the least recently used when slots run
  * short.
  */
-import type { PeerId } from '../../../core/identifiers.ts'
-import { distantIdleMs } from '../../../core/limits.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { distantIdleMs } from '../../../dynamo/core/limits.ts'
 
 export class IdleConnections {
   /** Peers with traffic since the last check. */

@@ -2,10 +2,10 @@
  * The addresses that were given to join by. One that has never led to a peer is likely a mistake,
  * and is warned of once.
  */
-import type { Clock } from '../../../ports/clock.ts'
-import type { Logger } from '../../../ports/logger.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
 import { parseAddress, type ParsedAddress } from '../addresses.ts'
-import { isUrl } from './join-url.ts'
+import { isUrl } from '../join-url.ts'
 
 /**
  * From the first failure to the warning: peers that are started together do not listen at the same

@@ -3,12 +3,12 @@
  * that reading it costs nothing.
  */
 import type { Connection } from '@libp2p/interface'
-import { membersMax } from '../../../core/limits.ts'
-import { RecentMap } from '../../../core/containers/recent-map.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import type { IceServer, Obstacle } from '../../../ports/network.ts'
+import { membersMax } from '../../../dynamo/core/limits.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { IceServer, Obstacle } from '../../../dynamo/ports/network.ts'
 import { parseAddress, whyUnsupported, type ParsedAddress } from '../addresses.ts'
-import { PeerListError, type PeerList } from './peer-list.ts'
+import { PeerListError, type PeerList } from '../peer-list.ts'
 import type { TransportSet } from '../transport-set.ts'
 
 /** How long the result of probing this device's network is used. */

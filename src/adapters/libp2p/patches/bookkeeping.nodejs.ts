@@ -2,7 +2,7 @@
 import process from 'node:process'
 import type { ComponentLogger, Logger, PeerStore } from '@libp2p/interface'
 import type { ConnectionManager } from '@libp2p/interface-internal'
-import { laneProtocols } from '../sessions/frame.ts'
+import { laneProtocols } from '../frame.ts'
 import type { Transports } from '../transport-set.ts'
 
 interface Components {

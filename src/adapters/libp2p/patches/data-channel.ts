@@ -2,7 +2,7 @@
  * libp2p sends the length and the body of a WebRTC frame as two messages. A data channel's cost is
  * per message, so they are joined.
  */
-import { concatBytes } from '../../../core/bytes/bytes.ts'
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
 /** The part of libp2p's WebRTC stream that sends a frame. */

@@ -3,7 +3,7 @@
  * takes the bytes of a socket for something else, and throws where nobody can catch it. A peer
  * without connections works there.
  */
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 
 export function hasForeignBytes(): boolean {
   const bytes: unknown = new TextEncoder().encode('')

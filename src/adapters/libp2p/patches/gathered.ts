@@ -1,8 +1,8 @@
 /**
  * Joins the pieces of a message of Noise without a new buffer, which would cost more than
- * encrypting it (see `core/bytes/scratch.ts`).
+ * encrypting it (see `dynamo/core/bytes/scratch.ts`).
  */
-import { Writer } from '../../../core/bytes/codec.ts'
+import { Writer } from '../../../dynamo/core/bytes/codec.ts'
 
 /** A message of Noise has at most 64 KiB, so this stays small. */
 const gathering = new Writer()

@@ -24,8 +24,8 @@ import type {
   StreamMuxerFactory
 } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
-import { StoreError } from '../../../core/errors.ts'
-import { strangerFramesMax, unreadFramesMax } from '../../../core/limits.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { strangerFramesMax, unreadFramesMax } from '../../../dynamo/core/limits.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
 
 /** The part of yamux that takes a frame. */

@@ -20,7 +20,7 @@ import {
 import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto, type ICryptoInterface } from '@libp2p/noise'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import { gathered } from './gathered.ts'
 import { optionalMemberParts } from './member-parts.ts'
 import { optionalPart } from './private-parts.ts'

@@ -5,8 +5,8 @@
  * bytes on the wire are the same, so the other end needs no such patch.
  */
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
-import { concatBytes, equalBytes } from '../../../core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../../core/bytes/codec.ts'
+import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { optionalPart, optionalParts } from './private-parts.ts'
 
 /** The part of a libp2p stream that takes the bytes which arrive. */

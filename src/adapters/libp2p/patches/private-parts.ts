@@ -8,7 +8,7 @@
  * Without a required part the peer does not start. Without an optional one it is only slower, or
  * explains less.
  */
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 
 export interface Part {
   readonly package: string

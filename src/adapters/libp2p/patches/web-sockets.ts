@@ -11,7 +11,7 @@ import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
-import type { EarlyDial } from '../dialling/early-dial.ts'
+import type { EarlyDial } from '../early-dial.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
 import type { TransportFactory } from '../transport-set.ts'
 

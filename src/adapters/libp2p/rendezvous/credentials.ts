@@ -4,10 +4,10 @@
  */
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { toHex } from '../../../core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../../core/bytes/codec.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Identity } from '../../../ports/identity.ts'
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Identity } from '../../../dynamo/ports/identity.ts'
 import { ed25519Identity } from '../../identity/ed25519-identity.ts'
 import { signedBytes, type Arrival, type Registration } from './wire.ts'
 

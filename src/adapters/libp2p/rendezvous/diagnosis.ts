@@ -1,8 +1,8 @@
 /** A WebSocket does not say why it has failed to open, so the relay's health route is asked. */
-import type { Clock } from '../../../ports/clock.ts'
-import type { Obstacle } from '../../../ports/network.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import { unreadList } from '../dialling/obstacles.ts'
-import { boundedText, unanswered } from '../dialling/peer-list.ts'
+import { boundedText, unanswered } from '../peer-list.ts'
 import { relayService } from './wire.ts'
 
 const timeoutMs = 5000

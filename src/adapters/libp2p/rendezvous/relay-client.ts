@@ -1,12 +1,12 @@
 /** Stays registered at one relay: reconnects with backoff, and knows why it is not connected. */
-import { encodeUtf8 } from '../../../core/bytes/codec.ts'
-import { sha256 } from '../../../core/bytes/hash.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Logger } from '../../../ports/logger.ts'
-import type { Obstacle, RelayStatus } from '../../../ports/network.ts'
+import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
 import { peerIdOf } from '../../identity/ed25519-identity.ts'
 import { backoffMs, peerListBackoff, upgradeBackoff } from '../dialling/backoff.ts'
-import { webSocketAddress } from '../dialling/peer-list.ts'
+import { webSocketAddress } from '../peer-list.ts'
 import { diagnose } from './diagnosis.ts'
 import { RelaySocket, type RelaySocketOptions } from './relay-socket.ts'
 

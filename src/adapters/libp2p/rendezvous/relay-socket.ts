@@ -1,9 +1,9 @@
 /** One WebSocket to a relay, from its registration to its end, with the circuits that it carries. */
 import type { AbstractMultiaddrConnectionInit } from '@libp2p/utils'
-import type { PeerId } from '../../../core/identifiers.ts'
-import { membersMax, relayCircuitsMax } from '../../../core/limits.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import type { Obstacle } from '../../../ports/network.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { membersMax, relayCircuitsMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import { patientDialMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'

@@ -2,9 +2,9 @@
  * What a peer and `dynamesh relay` say on their WebSocket. A text message is JSON. A binary message
  * is the number of a circuit in four bytes, followed by bytes of that circuit.
  */
-import { encodeUtf8 } from '../../../core/bytes/codec.ts'
-import { isKeyId, type PeerId } from '../../../core/identifiers.ts'
-import { addressBytesMax, clusterKeysMax } from '../../../core/limits.ts'
+import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
+import { addressBytesMax, clusterKeysMax } from '../../../dynamo/core/limits.ts'
 
 export const relayVersion = 1
 /** The field `service` of the health route, by which a peer tells a relay from another server. */

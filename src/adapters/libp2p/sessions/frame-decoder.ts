@@ -5,8 +5,8 @@
  * chunks is collected, in a buffer that grows with what *arrived*: the length that a frame claims
  * never decides how much memory is taken.
  */
-import { StoreError } from '../../../core/errors.ts'
-import { frameBytesMax } from '../../../core/limits.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { frameBytesMax } from '../../../dynamo/core/limits.ts'
 
 const lengthBytes = 4
 const smallestBufferBytes = 4 * 1024

@@ -5,9 +5,9 @@
  * random bytes. Two runs with one peer id mean either a restart, where the newer run wins, or a
  * copied identity, which must be reported.
  */
-import { Reader, type Writer } from '../../../core/bytes/codec.ts'
-import { StoreError } from '../../../core/errors.ts'
-import { helloBytesMax, refusalBytesMax } from '../../../core/limits.ts'
+import { Reader, type Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { helloBytesMax, refusalBytesMax } from '../../../dynamo/core/limits.ts'
 
 /** Bytes of a session id, which identifies one run of a peer. */
 export const sessionBytes = 8

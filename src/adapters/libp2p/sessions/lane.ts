@@ -12,14 +12,14 @@
  *
  * A large message travels in parts, so small messages, credit and heartbeats can overtake it.
  */
-import { pooledCopy } from '../../../core/bytes/pooled-bytes.ts'
-import { Reader, Writer } from '../../../core/bytes/codec.ts'
-import { StoreError } from '../../../core/errors.ts'
-import { frameBytesMax, laneQueueBytesMax } from '../../../core/limits.ts'
-import { borrowWriter, giveBack } from '../../../core/bytes/scratch.ts'
+import { pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
+import { Reader, Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { frameBytesMax, laneQueueBytesMax } from '../../../dynamo/core/limits.ts'
+import { borrowWriter, giveBack } from '../../../dynamo/core/bytes/scratch.ts'
 import { joinFramePieces } from '../patches/data-channel.ts'
 import { FrameDecoder } from './frame-decoder.ts'
-import { FrameKind, frameHeaderBytes } from './frame.ts'
+import { FrameKind, frameHeaderBytes } from '../frame.ts'
 import { readCredit, writeCredit } from './hello.ts'
 import { SendWindow, windowBytesMin } from './send-window.ts'
 

@@ -8,11 +8,11 @@
  * flight; only one end does, because the two may disagree about which of two connections is
  * younger.
  */
-import type { Admission, Lane } from '../../../ports/network.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import type { Writer } from '../../../core/bytes/codec.ts'
-import { StoreError } from '../../../core/errors.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import type { Admission, Lane } from '../../../dynamo/ports/network.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Hello } from './hello.ts'
 import { isBetter, reachOf } from '../reach.ts'
 import type { Session } from './session.ts'

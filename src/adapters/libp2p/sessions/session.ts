@@ -6,23 +6,23 @@
  * it. Each end answers the other's hello with *admit* or *refuse*. A session is open when this end
  * has admitted and was admitted. Nothing but the hello exchange is accepted until then.
  */
-import { StoreError } from '../../../core/errors.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
   bulkCreditBytes,
   frameBytesMax,
   helloBytesMax,
   requestCreditBytes
-} from '../../../core/limits.ts'
-import { Reader, type Writer } from '../../../core/bytes/codec.ts'
-import type { Clock } from '../../../ports/clock.ts'
+} from '../../../dynamo/core/limits.ts'
+import { Reader, type Writer } from '../../../dynamo/core/bytes/codec.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type {
   Admission,
   ConnectionInfo,
   Lane as LaneName,
   Refusal
-} from '../../../ports/network.ts'
-import { FrameKind, laneProtocols } from './frame.ts'
+} from '../../../dynamo/ports/network.ts'
+import { FrameKind, laneProtocols } from '../frame.ts'
 import { Heartbeat } from './heartbeat.ts'
 import {
   readHello,

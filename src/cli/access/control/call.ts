@@ -15,11 +15,11 @@ import {
   StoreError,
   type ErrorCode,
   type WriteOutcome
-} from '../../../core/errors.ts'
-import { appNames } from '../../../platforms/nodejs/app/layout.ts'
+} from '../../../dynamo/core/errors.ts'
+import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
 import { timerDelay } from '../timer-delay.ts'
-import { readBytesMax } from '../../../core/limits.ts'
-import { currentAuthor } from '../../../support/write-author.ts'
+import { readBytesMax } from '../../../dynamo/core/limits.ts'
+import { currentAuthor } from '../../../store/support/write-author.ts'
 import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/frame.ts'
 import type { Plain } from '../../../platforms/nodejs/control/plain.ts'
 

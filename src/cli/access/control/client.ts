@@ -2,14 +2,14 @@
  * A command's side of the control socket: the methods of a peer, each as one request. What travels
  * and how is in `call.ts`.
  */
-import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import type { ExpireTicketsResult, RevokeResult } from '../../../entry/public.ts'
 import type { DeleteOptions, DeleteResult, GetOptions } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../../store/api/status.ts'
 import type { ImportResult } from '../../../entry/public.ts'
 import type { ChangePlan, EvictResult, MemberInfo } from '../../../store/api/members.ts'
 import type { KeyRange, LeaveProgress, LocalAccess } from '../access.ts'
-import type { RepairProgress } from '../../../store/operations/range-repair.ts'
+import type { RepairProgress } from '../../../store/peer/operations/range-repair.ts'
 import { encodeWrites } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { ListNames, TopReport } from '../../../platforms/nodejs/control/ring-tools.ts'
 import { call, callLines, download, upload, silenceMsDefault, type ControlSocket } from './call.ts'
@@ -21,7 +21,7 @@ import {
   parseResult,
   type Plain
 } from '../../../platforms/nodejs/control/plain.ts'
-import type { BackupAccess } from '../../../platforms/nodejs/stream/server-backup.ts'
+import type { BackupAccess } from '../../../platforms/nodejs/backup/server-backup.ts'
 
 const noBytes = new Uint8Array()
 

@@ -1,5 +1,5 @@
 /** The text of a file of CSV, which does not name its encoding. */
-import { encodingOf } from '../../terminal/text-file.ts'
+import { encodingOf } from '../../shell/terminal/text-file.ts'
 import { readableStart } from '../record-texts.ts'
 import { badFile } from '../faults.ts'
 

@@ -3,7 +3,7 @@ import { parse, type Options } from 'csv-parse/sync'
 import { columnsMax } from '../bounds.ts'
 import { separators } from '../choices.ts'
 import { badFile, quoted } from '../faults.ts'
-import { unguarded } from '../../../bindings/csv/formulas.ts'
+import { unguarded } from '../../../app/csv/formulas.ts'
 import { withBareQuotes } from './quotes.ts'
 
 export interface Header {

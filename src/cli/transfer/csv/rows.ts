@@ -1,11 +1,11 @@
 /** The rows below a header. */
 import { CsvError, parse } from 'csv-parse'
-import { counted } from '../../../core/text/counted.ts'
+import { counted } from '../../../dynamo/core/text/counted.ts'
 import { recordCharactersMax } from '../bounds.ts'
 import { ownColumns, type Columns } from '../columns.ts'
 import { bad, badFile, listed, quoted } from '../faults.ts'
 import { lineBreaksIn } from './encoding.ts'
-import { unguarded } from '../../../bindings/csv/formulas.ts'
+import { unguarded } from '../../../app/csv/formulas.ts'
 import type { Header } from './header.ts'
 import { withBareQuotes } from './quotes.ts'
 

@@ -3,9 +3,9 @@
  * wait in a temporary file.
  */
 import { open } from 'node:fs/promises'
-import { csvLines } from '../../../bindings/csv/write.ts'
-import { printableJson } from '../../../support/escape.ts'
-import { isSameData } from '../../../support/same-data.ts'
+import { csvLines } from '../../../app/csv/write.ts'
+import { printableJson } from '../../../store/support/escape.ts'
+import { isSameData } from '../../../store/support/same-data.ts'
 import { columnsMax } from '../bounds.ts'
 import type { FileChoices } from '../choices.ts'
 import { ownColumns } from '../columns.ts'

@@ -3,11 +3,11 @@
  * describes itself, so they are asked about values.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { RecentMap } from '../../../core/containers/recent-map.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { DataType, Edit } from '../../../store/api/data-types.ts'
-import { emptyNode } from '../../../store/collections/data-types/dot-store.ts'
-import { plain } from '../../../store/collections/formats.ts'
-import type { Model } from '../../model/model.ts'
+import { emptyNode } from '../../../store/crdt/dot-store.ts'
+import { plain } from '../../../store/peer/collections/formats.ts'
+import type { Model } from '../../data/model/model.ts'
 import { columnsMax } from '../bounds.ts'
 
 const listsMax = 1024

@@ -1,7 +1,7 @@
 /** What other databases export, and JavaScript has no plain value for. */
-import { faultsIn } from '../../../support/json-faults.ts'
-import { kindOf } from '../../../support/text.ts'
-import { parseJson, whyOf } from '../../entries/json-value.ts'
+import { faultsIn } from '../../../app/runtime/json-faults.ts'
+import { kindOf } from '../../../store/support/text.ts'
+import { parseJson, whyOf } from '../../data/entries/json-value.ts'
 import { bad } from '../faults.ts'
 
 /** A number that `JSON.parse` would round. As an id or a text, it keeps all its digits. */

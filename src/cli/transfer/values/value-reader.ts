@@ -2,9 +2,9 @@
  * Makes the value of a field from a cell, or from JSON of another type. What cannot be converted
  * is passed on, so that the model refuses it in its own words.
  */
-import type { StoreError } from '../../../core/errors.ts'
-import { parseJson } from '../../entries/json-value.ts'
-import { shellQuoted } from '../../invocation/invocation-text.ts'
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import { parseJson } from '../../data/entries/json-value.ts'
+import { shellQuoted } from '../../shell/invocation/invocation-text.ts'
 import type { ImportChoices, Kind } from '../choices.ts'
 import { bad, quoted } from '../faults.ts'
 import { momentsMs, writtenDate, type WrittenDate } from './dates.ts'

@@ -6,8 +6,8 @@
 import { writeSync } from 'node:fs'
 import process from 'node:process'
 import { isMainThread } from 'node:worker_threads'
-import { isStoreError } from '../../../core/errors.ts'
-import { printableLines } from '../../../support/escape.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { printableLines } from '../../../store/support/escape.ts'
 
 const failures = new WeakSet<Error>()
 

@@ -2,7 +2,7 @@
  * After a deploy all tabs come back at once, and each first asks for the list of peers. A busy server
  * gives each a time there at which to ask again. A tab with unsent work goes sooner.
  */
-import type { Clock } from '../../../ports/clock.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 /** Later on, a stranger could hold tabs back by asking for the list. */
 const afterStartMs = 300_000

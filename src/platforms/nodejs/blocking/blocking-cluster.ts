@@ -27,7 +27,7 @@
  *
  * In tests that run side by side, and in a server, use `simulateCluster`, which blocks nobody.
  */
-import type { PeerId } from '../../../core/identifiers.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type {
   Cluster as AwaitedCluster,
   ClusterOptions

@@ -3,14 +3,14 @@
  * once. So the promises here also have the fields of their results: reading one blocks this thread
  * until the run is over.
  */
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import {
   shrink as shrinkAwaited,
   shrinking,
   type ShrinkOptions,
   type ShrunkRun
-} from '../../../simulation/run/shrink.ts'
-import { simulate as simulateAwaited } from '../../../simulation/run/simulate.ts'
+} from '../../../simulation/shrink.ts'
+import { simulate as simulateAwaited } from '../../../simulation/simulate.ts'
 import type { SimulationOptions, SimulationResult } from '../../../simulation/run/simulation-api.ts'
 import { openChannel } from './open-channel.ts'
 import { RemoteObjects } from './remote-objects.ts'

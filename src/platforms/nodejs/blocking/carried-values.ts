@@ -3,7 +3,7 @@
  * sets and bytes; all else stays where it is and travels as a reference.
  */
 import { types } from 'node:util'
-import { isStoreError, StoreError } from '../../../core/errors.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 
 /** Something that stays in its thread. */
 export interface Reference {

@@ -6,7 +6,7 @@
  * through shared memory.
  */
 import { receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 
 /**
  * Shared by both threads: how many messages were sent to the script, how many to the clusters,

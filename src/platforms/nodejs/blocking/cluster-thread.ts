@@ -3,7 +3,7 @@
  * its own channel.
  */
 import { workerData, type MessagePort } from 'node:worker_threads'
-import { assert } from '../../../core/errors.ts'
+import { assert } from '../../../dynamo/core/errors.ts'
 import {
   simulateCluster,
   type Cluster,
@@ -11,7 +11,7 @@ import {
 } from '../../../simulation/cluster/cluster.ts'
 import { promisesSettled } from '../../../simulation/cluster/promises-settled.ts'
 import type { SimulatedPeer } from '../../../simulation/cluster/simulated-peer.ts'
-import { simulate } from '../../../simulation/run/simulate.ts'
+import { simulate } from '../../../simulation/simulate.ts'
 import { Channel, toClusters, type Signals } from './channel.ts'
 import { ServedObjects } from './served-objects.ts'
 

@@ -7,7 +7,7 @@
  * virtual time.
  */
 import { inspect, types, type InspectOptions } from 'node:util'
-import { assert, StoreError } from '../../../core/errors.ts'
+import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import { pack, unpack, type Reference } from './carried-values.ts'
 import type { Channel } from './channel.ts'
 import {

@@ -3,7 +3,7 @@
  * changes, one request at a time.
  */
 import { inspect, types, type InspectOptions } from 'node:util'
-import { StoreError } from '../../../core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
 import type { Channel } from './channel.ts'
 import {

@@ -1,6 +1,6 @@
 /** Has a peer's store rewrite all its files, which takes the bytes of deleted values out of them. */
-import { reclaimStretchRows } from '../../../core/limits.ts'
-import type { Storage } from '../../../ports/storage.ts'
+import { reclaimStretchRows } from '../../../dynamo/core/limits.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
 
 /** No row has this key. */
 const noRow = Uint8Array.of(0, 0)

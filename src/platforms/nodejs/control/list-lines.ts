@@ -2,7 +2,7 @@
  * Pages of a list on the control socket: a line of JSON for each item, and then one with the rest
  * of the page.
  */
-import { toBase64Url } from '../../../core/bytes/bytes.ts'
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import type { ListItem, ListPage } from './list-pages.ts'
 import { bytesField, decodeSiblings, encodeSiblings, type Plain } from './plain.ts'
 

@@ -3,9 +3,9 @@
  * most of the time of an import.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { toBase64Url } from '../../../core/bytes/bytes.ts'
-import { StoreError } from '../../../core/errors.ts'
-import { valueBytesMax } from '../../../core/limits.ts'
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { valueBytesMax } from '../../../dynamo/core/limits.ts'
 import type { GetOptions, GetResult, PutOptions } from '../../../store/api/requests.ts'
 import type { ListPage } from './list-pages.ts'
 import { bytesField, numberField, type Plain } from './plain.ts'

@@ -1,6 +1,6 @@
 /** Errors in the form in which they pass the control socket. */
-import { toBase64Url } from '../../../core/bytes/bytes.ts'
-import { isStoreError, StoreError } from '../../../core/errors.ts'
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 
 /** Any thrown value as an error with a code. */
 export function toStoreError(error: unknown): StoreError {

@@ -2,8 +2,8 @@
  * Results and options of a peer as plain JSON data on the control socket, and back: bytes as
  * base64url, absent as `null` or left out.
  */
-import { fromBase64Url, toBase64Url } from '../../../core/bytes/bytes.ts'
-import { StoreError } from '../../../core/errors.ts'
+import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import type {
   DeleteOptions,
   GetResult,
@@ -11,7 +11,7 @@ import type {
   SiblingInfo
 } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
-import { decodeUtf8 } from '../../../support/escape.ts'
+import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
 
 /** A JSON object whose fields are not known yet. */

@@ -2,20 +2,20 @@
  * `top`, `repair` and the names of lists through a peer of this process. Their results are JSON, so they pass the
  * control socket as they are.
  */
-import { decodeUtf8 } from '../../../core/bytes/codec.ts'
-import { concatBytes, fromHex, toHex } from '../../../core/bytes/bytes.ts'
-import { partsOf } from '../../../core/ring/two-part-key.ts'
-import { lacksAll } from '../../../store/operations/absent-keys.ts'
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { concatBytes, fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { lacksAll } from '../../../store/peer/operations/absent-keys.ts'
 import {
   repairRange,
   type PartitionRange,
   type RepairProgress
-} from '../../../store/operations/range-repair.ts'
-import { storedNames, type NameKind } from '../../../store/operations/stored-names.ts'
-import { topKeys, type TopKeys, type TopOptions } from '../../../store/operations/top-keys.ts'
+} from '../../../store/peer/operations/range-repair.ts'
+import { storedNames, type NameKind } from '../../../store/peer/operations/stored-names.ts'
+import { topKeys, type TopKeys, type TopOptions } from '../../../store/peer/operations/top-keys.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import { runOf } from '../../../store/service/direct-link.ts'
-import { keyText, printableJson } from '../../../support/escape.ts'
+import { runOf } from '../../../store/peer/service/direct-link.ts'
+import { keyText, printableJson } from '../../../store/support/escape.ts'
 import { compact } from './compacting.ts'
 import type { BulkHints } from './many-keys.ts'
 

@@ -1,6 +1,6 @@
 /** Token buckets for what a relay receives: one for each address, and one for all of them. */
-import { RecentMap } from '../../../core/containers/recent-map.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { RelayLimits } from './options.ts'
 
 const hourMs = 3_600_000

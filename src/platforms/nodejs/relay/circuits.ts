@@ -4,8 +4,8 @@ import {
   windowBytes,
   type RelayMessage
 } from '../../../adapters/libp2p/rendezvous/wire.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
-import { relayCircuitsMax, relayCircuitsOfPairMax } from '../../../core/limits.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { relayCircuitsMax, relayCircuitsOfPairMax } from '../../../dynamo/core/limits.ts'
 
 interface Route {
   readonly to: Circuits

@@ -7,8 +7,8 @@ import { addressOf, amongProxies } from '../../../adapters/libp2p/admission/prox
 import { networkOf } from '../../../adapters/libp2p/admission/strangers.ts'
 import { listenFailure } from '../../../adapters/libp2p/listening.ts'
 import { relayService } from '../../../adapters/libp2p/rendezvous/wire.ts'
-import { StoreError } from '../../../core/errors.ts'
-import { strangersMax, strangersOfHostMax } from '../../../core/limits.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { strangersMax, strangersOfHostMax } from '../../../dynamo/core/limits.ts'
 import { Multimap } from './multimap.ts'
 import type { RelaySettings } from './options.ts'
 

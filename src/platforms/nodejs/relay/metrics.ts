@@ -1,6 +1,6 @@
 /** The metrics of a relay. They name no peer, topic or address. */
 import process from 'node:process'
-import { metric } from '../../../support/prometheus-text.ts'
+import { metric } from '../../../store/support/prometheus-text.ts'
 import type { RelayCounts } from './router.ts'
 
 export function metricsText(counts: RelayCounts): string {

@@ -1,9 +1,9 @@
 /** The options of `startRelay`, their defaults and their checks. */
 /// <reference types="node" preserve="true" />
 import type { Server } from 'node:http'
-import { addressBytesMax, joinAddressesMax } from '../../../core/limits.ts'
-import { proxiesOption } from '../../../store/input/proxies.ts'
-import { OptionReader } from '../../../support/option-reader.ts'
+import { addressBytesMax, joinAddressesMax } from '../../../dynamo/core/limits.ts'
+import { proxiesOption } from '../../../store/engine/input/proxies.ts'
+import { OptionReader } from '../../../store/support/option-reader.ts'
 
 /** Past a limit, a peer is refused and told why. An address is an IPv4 address, or an IPv6 /64. */
 export interface RelayLimits {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { WebSocket } from 'ws'
 import type { RelayMessage } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import { Heartbeat } from '../../../adapters/libp2p/sessions/heartbeat.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { Circuits } from './circuits.ts'
 
 const registrationTimeoutMs = 15_000

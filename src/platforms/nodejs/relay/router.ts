@@ -8,8 +8,8 @@ import {
   type Registration,
   type RelayMessage
 } from '../../../adapters/libp2p/rendezvous/wire.ts'
-import { relayQueuedBytesMax } from '../../../core/limits.ts'
-import type { Clock } from '../../../ports/clock.ts'
+import { relayQueuedBytesMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { ByteQuota } from './byte-quota.ts'
 import { Multimap } from './multimap.ts'
 import type { RelaySettings } from './options.ts'

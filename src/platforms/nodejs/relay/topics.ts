@@ -1,6 +1,6 @@
 /** The rendezvous: which peers are in which topic. Each is told when another comes or goes. */
 import type { Registration } from '../../../adapters/libp2p/rendezvous/wire.ts'
-import type { PeerId } from '../../../core/identifiers.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { Multimap } from './multimap.ts'
 import type { RelayLimits } from './options.ts'
 import type { PeerConnection } from './peer-connection.ts'

@@ -2,22 +2,26 @@
  * Gives the orders a history and a hook, and compares both with what the servers' disks have taken.
  * It knows a change by the token that it adds, and asks nothing of the notes.
  */
-import { declaredIn } from '../../../../src/bindings/jobs/declarations.ts'
-import { ChangeNoter } from '../../../../src/bindings/jobs/noter.ts'
-import { queueLists } from '../../../../src/bindings/jobs/stored.ts'
-import { Worker } from '../../../../src/bindings/jobs/worker.ts'
-import type { CheckedModel } from '../../../../src/bindings/model/checked-model.ts'
-import { checkedRules } from '../../../../src/bindings/teams/rules.ts'
-import { isStoreError } from '../../../../src/core/errors.ts'
-import { covers } from '../../../../src/core/versions/causal-context.ts'
-import type { Dot } from '../../../../src/core/versions/dot.ts'
-import { isWhole } from '../../../../src/core/versions/record-values.ts'
+import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
+import { ChangeNoter } from '../../../../src/app/jobs/noter.ts'
+import { queueLists } from '../../../../src/app/jobs/stored.ts'
+import { Worker } from '../../../../src/app/jobs/worker.ts'
+import type { CheckedModel } from '../../../../src/app/model/checked-model.ts'
+import { checkedRules } from '../../../../src/app/model/rules.ts'
+import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
+import { covers } from '../../../../src/dynamo/core/versions/causal-context.ts'
+import type { Dot } from '../../../../src/dynamo/core/versions/dot.ts'
+import { isWhole } from '../../../../src/dynamo/core/versions/record-values.ts'
 import type { ChangedEntry, CollectionOptions, Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
-import { mergedValue } from '../../../../src/store/collections/write-effect.ts'
-import { noteWrites } from '../../../../src/store/operations/write-check.ts'
-import { pause } from '../../../../src/support/surroundings.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes
+} from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { mergedValue } from '../../../../src/store/peer/collections/write-effect.ts'
+import { noteWrites } from '../../../../src/store/peer/operations/write-check.ts'
+import { pause } from '../../../../src/store/support/surroundings.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Ledger } from '../ledger.ts'
 import { models, orderIdOf, team, type Order } from '../orders/model.ts'

@@ -1,6 +1,6 @@
 /** The model of a day with rules, in its two versions. Its limits are all on `orders`. */
 import { z } from 'zod'
-import { partsOf } from '../../../../src/core/ring/two-part-key.ts'
+import { partsOf } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import { counter, map, number, record, set, text } from '../../../../src/entry/public.ts'
 import type { ValueOf } from '../../../../src/entry/public.ts'
 import { defineModel } from '../../../../src/entry/teams.ts'

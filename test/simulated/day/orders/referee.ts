@@ -2,11 +2,15 @@
  * Judges what the servers store and refuse, by what the users have done. It asks nothing of the
  * library's own check.
  */
-import type { PeerId } from '../../../../src/core/identifiers.ts'
-import type { WholeRecord } from '../../../../src/core/versions/record.ts'
-import { isWhole } from '../../../../src/core/versions/record-values.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
-import type { Message } from '../../../../src/protocol/wire/messages.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import type { WholeRecord } from '../../../../src/dynamo/core/versions/record.ts'
+import { isWhole } from '../../../../src/dynamo/core/versions/record-values.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes
+} from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
+import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { tokensIn, type Ledger, type Work } from '../ledger.ts'
 import type { Scene } from '../scene.ts'
 import { textOf, type Role } from '../teams/model.ts'

@@ -1,5 +1,5 @@
 /** What an honest user does to the orders of her team. */
-import { isStoreError } from '../../../../src/core/errors.ts'
+import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { TeamOf } from '../../../../src/entry/teams.ts'
 import { marked } from '../model.ts'
 import type { Screen } from '../screen.ts'

@@ -2,11 +2,11 @@
  * A bucket under virtual time, behind the real deadlines and retries. A request that has left still
  * takes effect when its machine is lost.
  */
-import { StoreError } from '../../../../src/core/errors.ts'
-import type { Prng } from '../../../../src/core/prng.ts'
-import { SealedBucket } from '../../../../src/store/stream/sealed-bucket.ts'
-import type { Bucket } from '../../../../src/support/bucket.ts'
-import { BucketCalls, transientError } from '../../../../src/support/bucket-calls.ts'
+import { StoreError } from '../../../../src/dynamo/core/errors.ts'
+import type { Prng } from '../../../../src/dynamo/core/prng.ts'
+import { SealedBucket } from '../../../../src/store/backup/sealed-bucket.ts'
+import type { Bucket } from '../../../../src/store/support/bucket.ts'
+import { BucketCalls, transientError } from '../../../../src/store/support/bucket-calls.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Scene } from '../scene.ts'
 

@@ -1,6 +1,6 @@
 /** What has left the machine, and cannot be taken back: invoice numbers, mails and answers. */
-import { agree } from '../../../../src/bindings/agree/agree.ts'
-import { prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
+import { agree } from '../../../../src/app/agree/agree.ts'
+import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Scene } from '../scene.ts'
 import { textOf } from '../teams/model.ts'

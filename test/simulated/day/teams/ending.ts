@@ -1,14 +1,18 @@
 /** The checks of teams when the day has come to rest. */
 import { Doc } from 'yjs'
-import { agree } from '../../../../src/bindings/agree/agree.ts'
-import type { Roster } from '../../../../src/bindings/teams/roster.ts'
-import { rosterKey } from '../../../../src/bindings/teams/stored.ts'
-import { isStoreError } from '../../../../src/core/errors.ts'
-import { isDeleted } from '../../../../src/core/versions/record.ts'
+import { agree } from '../../../../src/app/agree/agree.ts'
+import type { Roster } from '../../../../src/app/members/roster.ts'
+import { rosterKey } from '../../../../src/app/members/stored.ts'
+import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
+import { isDeleted } from '../../../../src/dynamo/core/versions/record.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { ownId } from '../../../../src/entry/teams.ts'
 import { syncDoc } from '../../../../src/entry/yjs.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes
+} from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { World } from '../device.ts'
 import { tokensIn, type Work } from '../ledger.ts'
 import { tokensInOrders } from '../orders/events.ts'

@@ -1,5 +1,5 @@
 /** What happens to teams beside the errands of their users. */
-import { isStoreError } from '../../../../src/core/errors.ts'
+import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { TeamServer } from '../../../../src/entry/teams-server.ts'
 import type { World } from '../device.ts'
 import { faults, type Fault } from '../faults.ts'

@@ -1,5 +1,5 @@
 /** The teams of the simulated app: its roles, its collections, and how their keys are named. */
-import { partsOf } from '../../../../src/core/ring/two-part-key.ts'
+import { partsOf } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import { counter, map, type Peer } from '../../../../src/entry/public.ts'
 import { defineTeams } from '../../../../src/entry/teams.ts'
 

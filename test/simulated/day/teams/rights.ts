@@ -2,9 +2,13 @@
  * The ledger of who had which right when. It reads the lists of members off the servers' disks, and
  * takes the rights of a role from the app's declaration. So it knows no roster, grant or ticket.
  */
-import { hashOf } from '../../../../src/bindings/teams/ids.ts'
-import { partsOf } from '../../../../src/core/ring/two-part-key.ts'
-import { decodeRow, keyOfRow, prefixes } from '../../../../src/protocol/machine/storage-layout.ts'
+import { hashOf } from '../../../../src/app/model/ids.ts'
+import { partsOf } from '../../../../src/dynamo/core/ring/two-part-key.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes
+} from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Scene } from '../scene.ts'
 import { rules, spotOfList, textOf, users, type Role, type Spot } from './model.ts'
 

@@ -1,7 +1,7 @@
 /** What a user does in her teams, and with them. */
 import { Doc } from 'yjs'
-import { randomDigits } from '../../../../src/bindings/teams/ids.ts'
-import { isStoreError } from '../../../../src/core/errors.ts'
+import { randomDigits } from '../../../../src/app/model/ids.ts'
+import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import { ownId, type Team } from '../../../../src/entry/teams.ts'
 import { syncDoc, type SyncedDoc } from '../../../../src/entry/yjs.ts'
 import { isFile, noting, remove } from '../file-steps.ts'

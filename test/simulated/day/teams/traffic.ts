@@ -1,7 +1,7 @@
 /** Tells the ledger of rights what the servers take from each device, and what they give to it. */
-import type { PeerId } from '../../../../src/core/identifiers.ts'
-import { listOfPrefix } from '../../../../src/core/ring/two-part-key.ts'
-import type { Message } from '../../../../src/protocol/wire/messages.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { listOfPrefix } from '../../../../src/dynamo/core/ring/two-part-key.ts'
+import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import type { Scene } from '../scene.ts'
 import { spotOfFile, spotOfKey, spotOfList, textOf, type Spot } from './model.ts'
 import type { Deed, Rights } from './rights.ts'

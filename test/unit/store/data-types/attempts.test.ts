@@ -7,10 +7,10 @@ import {
   attemptNotesBytesMax,
   deviceActorsMax,
   namedAttemptsMax
-} from '../../../../src/core/limits.ts'
-import { prng } from '../../../../src/core/prng.ts'
-import { counter, map } from '../../../../src/store/collections/data-types/data-types.ts'
-import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+} from '../../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { counter, map } from '../../../../src/store/crdt/data-types.ts'
+import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { long } from '../../../setup/sample.ts'
 import { requestOf, seeds, shown, siblingsOf, World, type Call, type Page } from './pages.ts'
 

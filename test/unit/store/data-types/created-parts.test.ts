@@ -1,8 +1,8 @@
 /** What a back end remembers of the entries that it has created. */
 import { expect, test } from 'vitest'
-import { movingMsMax } from '../../../../src/core/limits.ts'
-import { CreatedParts } from '../../../../src/store/collections/data-types/created-parts.ts'
-import { topOf } from '../../../../src/store/collections/data-types/moves.ts'
+import { movingMsMax } from '../../../../src/dynamo/core/limits.ts'
+import { CreatedParts } from '../../../../src/store/crdt/created-parts.ts'
+import { topOf } from '../../../../src/store/crdt/moves.ts'
 
 const partOf = (list: string, id: string, atMs = 0) => ({
   place: topOf({ list, id, nowMs: () => atMs, amend: () => {} }),

@@ -4,16 +4,11 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
-import {
-  counter,
-  number,
-  record,
-  set
-} from '../../../../src/store/collections/data-types/data-types.ts'
+import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
+import { counter, number, record, set } from '../../../../src/store/crdt/data-types.ts'
 import type { DataType } from '../../../../src/store/api/data-types.ts'
-import { decodeStore, encodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
-import { mergeStores } from '../../../../src/store/collections/data-types/merge.ts'
+import { decodeStore, encodeStore } from '../../../../src/store/crdt/dot-store.ts'
+import { mergeStores } from '../../../../src/store/crdt/merge.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { sample } from '../../../setup/sample.ts'
 import { siblingsOf } from './pages.ts'

@@ -3,19 +3,12 @@
  * however its copies were merged.
  */
 import { expect, test } from 'vitest'
-import { namedAttemptsMax, requestFingerprintsMax } from '../../../../src/core/limits.ts'
-import { prng } from '../../../../src/core/prng.ts'
-import { counter } from '../../../../src/store/collections/data-types/data-types.ts'
-import {
-  decodeStore,
-  emptyNode,
-  plainOf
-} from '../../../../src/store/collections/data-types/dot-store.ts'
-import {
-  hasFingerprint,
-  withFingerprints
-} from '../../../../src/store/collections/data-types/fingerprints.ts'
-import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+import { namedAttemptsMax, requestFingerprintsMax } from '../../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { counter } from '../../../../src/store/crdt/data-types.ts'
+import { decodeStore, emptyNode, plainOf } from '../../../../src/store/crdt/dot-store.ts'
+import { hasFingerprint, withFingerprints } from '../../../../src/store/crdt/fingerprints.ts'
+import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { long, sample } from '../../../setup/sample.ts'
 import { seeds, shown, siblingsOf, World, type Page } from './pages.ts'
 

@@ -3,17 +3,11 @@
  * are restored, against what their users meant.
  */
 import { describe, expect, test } from 'vitest'
-import { deviceActorsMax } from '../../../../src/core/limits.ts'
-import { prng } from '../../../../src/core/prng.ts'
-import {
-  counter,
-  map,
-  record,
-  set,
-  text
-} from '../../../../src/store/collections/data-types/data-types.ts'
-import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
-import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
+import { deviceActorsMax } from '../../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { counter, map, record, set, text } from '../../../../src/store/crdt/data-types.ts'
+import { decodeStore } from '../../../../src/store/crdt/dot-store.ts'
+import { dataTypeFormat, type Format } from '../../../../src/store/peer/collections/formats.ts'
 import { long, sample } from '../../../setup/sample.ts'
 import { dayMs, requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
 import {

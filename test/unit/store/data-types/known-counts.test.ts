@@ -1,18 +1,13 @@
 /** What a new counter takes from the counters that its page has read, and what it must not take. */
 import { expect, test } from 'vitest'
-import { cancelledCountsMax } from '../../../../src/core/limits.ts'
-import { prng } from '../../../../src/core/prng.ts'
+import { cancelledCountsMax } from '../../../../src/dynamo/core/limits.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
 import type { DataTypeCollectionOptions } from '../../../../src/store/api/collections.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
-import {
-  counter,
-  map,
-  number,
-  record
-} from '../../../../src/store/collections/data-types/data-types.ts'
-import { childOf, decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
-import { KnownCounts } from '../../../../src/store/collections/data-types/known-counts.ts'
-import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+import { counter, map, number, record } from '../../../../src/store/crdt/data-types.ts'
+import { childOf, decodeStore } from '../../../../src/store/crdt/dot-store.ts'
+import { KnownCounts } from '../../../../src/store/crdt/known-counts.ts'
+import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
 
 /** A start of a device, with the formats of the entry "milk" in any list. */

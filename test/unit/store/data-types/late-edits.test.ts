@@ -4,17 +4,10 @@
  * nothing of versions.
  */
 import { describe, expect, test } from 'vitest'
-import { prng } from '../../../../src/core/prng.ts'
-import {
-  counter,
-  map,
-  number,
-  record,
-  set,
-  text
-} from '../../../../src/store/collections/data-types/data-types.ts'
-import { decodeStore } from '../../../../src/store/collections/data-types/dot-store.ts'
-import { dataTypeFormat } from '../../../../src/store/collections/formats.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { counter, map, number, record, set, text } from '../../../../src/store/crdt/data-types.ts'
+import { decodeStore } from '../../../../src/store/crdt/dot-store.ts'
+import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { sample } from '../../../setup/sample.ts'
 import { seeds, shown, siblingsOf, World } from './pages.ts'
 import {

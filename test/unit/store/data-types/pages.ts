@@ -1,9 +1,9 @@
 /** Pages that edit the bytes of one entry by the real formats, without a cluster. */
 import { createHash } from 'node:crypto'
-import type { Prng } from '../../../../src/core/prng.ts'
+import type { Prng } from '../../../../src/dynamo/core/prng.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
-import { Actors } from '../../../../src/store/collections/data-types/actors.ts'
-import type { Format } from '../../../../src/store/collections/formats.ts'
+import { Actors } from '../../../../src/store/crdt/actors.ts'
+import type { Format } from '../../../../src/store/peer/collections/formats.ts'
 
 export const dayMs = 86_400_000
 

@@ -4,9 +4,9 @@
  * actors, counters or bytes.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Prng } from '../../../../src/core/prng.ts'
+import type { Prng } from '../../../../src/dynamo/core/prng.ts'
 import type { DataType } from '../../../../src/store/api/data-types.ts'
-import * as today from '../../../../src/store/collections/data-types/data-types.ts'
+import * as today from '../../../../src/store/crdt/data-types.ts'
 
 export type Shape =
   | 'text'

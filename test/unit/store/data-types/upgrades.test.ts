@@ -1,15 +1,8 @@
 /** Random histories of devices that run three versions of an app: upgrades are no edits. */
 import { expect, test } from 'vitest'
-import { prng } from '../../../../src/core/prng.ts'
-import {
-  counter,
-  map,
-  number,
-  record,
-  set,
-  text
-} from '../../../../src/store/collections/data-types/data-types.ts'
-import { dataTypeFormat, type Format } from '../../../../src/store/collections/formats.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { counter, map, number, record, set, text } from '../../../../src/store/crdt/data-types.ts'
+import { dataTypeFormat, type Format } from '../../../../src/store/peer/collections/formats.ts'
 import { sample } from '../../../setup/sample.ts'
 import { seeds, shown, siblingsOf, World } from './pages.ts'
 

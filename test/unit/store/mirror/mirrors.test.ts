@@ -4,29 +4,29 @@
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { StoreError } from '../../../../src/core/errors.ts'
-import { itemKey } from '../../../../src/core/ring/two-part-key.ts'
+import { StoreError } from '../../../../src/dynamo/core/errors.ts'
+import { itemKey } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
-import { collectionReads } from '../../../../src/store/collections/collection-reads.ts'
-import { codecFormat } from '../../../../src/store/collections/formats.ts'
-import { json } from '../../../../src/store/collections/json-codec.ts'
-import { checkRangeWatch } from '../../../../src/store/input/call-input.ts'
-import { PendingEdit } from '../../../../src/store/mirror/edits.ts'
-import { Mirrors } from '../../../../src/store/mirror/mirrors.ts'
-import { watchRange } from '../../../../src/store/mirror/raw-watches.ts'
-import { stoppedError, StopReason } from '../../../../src/store/runtime/stop-reason.ts'
-import { textOf, utf8 } from '../../../../src/support/text.ts'
-import type { Link } from '../../../../src/store/service/link.ts'
+import { collectionReads } from '../../../../src/store/peer/collections/collection-reads.ts'
+import { codecFormat } from '../../../../src/store/peer/collections/formats.ts'
+import { json } from '../../../../src/store/peer/collections/json-codec.ts'
+import { checkRangeWatch } from '../../../../src/store/engine/input/call-input.ts'
+import { PendingEdit } from '../../../../src/store/peer/mirror/edits.ts'
+import { Mirrors } from '../../../../src/store/peer/mirror/mirrors.ts'
+import { watchRange } from '../../../../src/store/peer/mirror/raw-watches.ts'
+import { stoppedError, StopReason } from '../../../../src/store/engine/runtime/stop-reason.ts'
+import { textOf, utf8 } from '../../../../src/store/support/text.ts'
+import type { Link } from '../../../../src/store/peer/service/link.ts'
 import type {
   RangePatch,
   RangeState,
   RecordReader,
   ShownItem
-} from '../../../../src/store/watch/patches.ts'
+} from '../../../../src/store/sync/watch/patches.ts'
 import { settled, virtualClock } from '../../../setup/virtual-clock.ts'
-import type { Actor, RequestId } from '../../../../src/core/identifiers.ts'
-import { emptyContext } from '../../../../src/core/versions/causal-context.ts'
-import { contextSeal } from '../../../../src/core/versions/context-token.ts'
+import type { Actor, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import { emptyContext } from '../../../../src/dynamo/core/versions/causal-context.ts'
+import { contextSeal } from '../../../../src/dynamo/core/versions/context-token.ts'
 
 const current: RangeState = {
   from: 'owners',

@@ -1,0 +1,63 @@
+/**
+ * The first step of a page's first dial, taken while the page still waits for its ticket: it opens
+ * the WebSocket of an address, or asks a URL for its list of peers. Neither step says who asks.
+ *
+ * The dial takes over what it finds here, once. If the step has failed, the dial repeats it, and so
+ * learns why.
+ */
+import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import { parseAddress } from './addresses.ts'
+import { isUrl } from './join-url.ts'
+import { fetchPeerList, type PeerList } from './peer-list.ts'
+
+/** What no dial has taken by then is given up. A server ends a silent socket after 8 seconds. */
+const keptMs = 5000
+
+export class EarlyDial {
+  #socket: { readonly url: string; readonly socket: WebSocket } | undefined
+  #list: { readonly url: string; readonly list: Promise<PeerList | undefined> } | undefined
+  readonly #givenUp = new AbortController()
+
+  /** `target` is an address or a URL to join by. */
+  constructor(target: string, clock: Clock) {
+    if (isUrl(target)) {
+      const list = fetchPeerList(target, this.#givenUp.signal, clock).catch(() => undefined)
+      this.#list = { url: target, list }
+    } else this.#open(target)
+    clock.schedule(keptMs, () => this.#giveUp())
+  }
+
+  /** A socket to this URL that is open, or is opening. */
+  takeSocket(url: string): WebSocket | undefined {
+    if (this.#socket?.url !== url) return undefined
+    const { socket } = this.#socket
+    this.#socket = undefined
+    return socket.readyState <= WebSocket.OPEN ? socket : undefined
+  }
+
+  async takeList(url: string): Promise<PeerList | undefined> {
+    if (this.#list?.url !== url) return undefined
+    const { list } = this.#list
+    this.#list = undefined
+    return list
+  }
+
+  #open(target: string): void {
+    const address = parseAddress(target)
+    if (address?.transport !== 'websocket' || address.relayed) return
+    try {
+      const url = multiaddrToUri(address.multiaddr)
+      this.#socket = { url, socket: new WebSocket(url) }
+    } catch {
+      // As for a plain WebSocket from an https page. The dial explains that.
+    }
+  }
+
+  #giveUp(): void {
+    this.#socket?.socket.close()
+    if (this.#list !== undefined) this.#givenUp.abort()
+    this.#socket = undefined
+    this.#list = undefined
+  }
+}

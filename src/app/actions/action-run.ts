@@ -1,0 +1,278 @@
+/**
+ * One attempt of one back end at one action: agree on the decision, apply it, and write the answer.
+ * Any number of back ends may do that at once, and may be killed at any line.
+ *
+ * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
+ * its own name there only when the runner has left the room, has overrun its time, or has given
+ * the action back.
+ */
+import { assert, isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
+import type { Context } from '../../store/api/keys.ts'
+import { answersList, decisionKey } from '../../store/support/action-keys.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { writingAs } from '../../store/support/write-author.ts'
+import { majorityOf, Proposer } from '../agree/paxos.ts'
+import {
+  factsOf,
+  recordExpiry,
+  runSteps,
+  unknown,
+  type Attempt,
+  type History,
+  type RunParts,
+  type Sender
+} from './attempt.ts'
+import { Claims } from './claims.ts'
+import { decide } from './deciding.ts'
+import type { InboxValue } from './inbox-value.ts'
+import { Steps } from './steps.ts'
+import {
+  anyJson,
+  refused,
+  type Accepted,
+  type Decision,
+  type Runner,
+  type StoredAction,
+  type StoredAnswer
+} from './stored.ts'
+import { stuckAfterAttempts } from './stuck-actions.ts'
+import type { ActionFailure } from './types.ts'
+
+export interface WrittenAnswer {
+  readonly answer: StoredAnswer
+  readonly context: Context
+}
+
+export interface RunOptions {
+  readonly sender: Sender
+  readonly action: StoredAction
+  readonly inbox: InboxValue | undefined
+  readonly history: History
+  /** True if no back end seems to have begun the action. */
+  readonly isNew: boolean
+}
+
+/** The time of one `apply`, of its last step, and of the requests before and after it. */
+const runnerMsMax = 1.5 * actionStepMsMax
+const abandoned = refused(
+  'abandoned',
+  'This kept failing, and was given up. It may be partly done.'
+)
+
+/** The time for which this back end still leaves the action to the runner that it has met. */
+export function runnerLeftMs({ room, surroundings }: RunParts, { other }: History): number {
+  if (other === undefined) return 0
+  const leftMs = other.sinceMs + runnerMsMax - surroundings.monotonicMs()
+  return Math.max(Math.min(room.goneInMs(other.runner?.id), leftMs), 0)
+}
+
+export class ActionRun implements Attempt {
+  readonly parts: RunParts
+  readonly sender: Sender
+  readonly action: StoredAction
+  readonly name: string
+  readonly history: History
+  readonly claims: Claims
+  readonly expiresAt: number
+  readonly mayBeForgotten: boolean
+  stage: ActionFailure['stage'] = 'store'
+  readonly #proposer: Proposer<Decision>
+  #beganMs = 0
+  /** What this attempt has proposed as the runner. */
+  #runner: Runner | undefined
+
+  /** Begins the requests that can be made while the action before this one runs. */
+  constructor(parts: RunParts, { sender, action, inbox, history, isNew }: RunOptions) {
+    const { surroundings } = parts
+    this.parts = parts
+    this.sender = sender
+    this.action = action
+    this.name = `${sender.name}:${action.id}`
+    this.history = history
+    this.expiresAt = recordExpiry(surroundings, inbox?.writtenMs ?? 0)
+    this.mayBeForgotten =
+      inbox?.isOfOldPage === true && surroundings.wallMs() - inbox.writtenMs > actionRecordMsMax
+    this.claims = new Claims(parts, this.expiresAt)
+    this.#proposer = new Proposer(parts, decisionKey(this.name), this.expiresAt)
+    this.#proposer.prepareEarly(isNew)
+  }
+
+  /** The attempts of all back ends, as far as this one knows. */
+  get attempts(): number {
+    return Math.max(this.#runner?.attempt ?? 0, this.history.failures)
+  }
+
+  /** Whether its failure makes the action stuck. A few attempts that time out would take minutes. */
+  get makesStuck(): boolean {
+    const tookMs = this.parts.surroundings.monotonicMs() - this.#beganMs
+    return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
+  }
+
+  get subject(): NonNullable<ActionFailure['action']> {
+    return { name: this.action.name, user: this.sender.user, id: this.action.id }
+  }
+
+  async complete(): Promise<WrittenAnswer | 'answered by another' | 'run by another'> {
+    const { history, parts } = this
+    this.#beganMs = parts.surroundings.monotonicMs()
+    if (history.applied !== undefined) return this.#finish(history.applied)
+    let own: Decision | undefined
+    let wasAgreed = false as boolean
+    const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
+      wasAgreed ||= agreed !== undefined
+      if (agreed !== undefined) return this.#mayRun(agreed) ? this.#asRunner(agreed) : agreed
+      if (parts.stuck.isAbandoned(this.name)) return abandoned
+      return this.#asRunner((own ??= await decide(this, rounds)))
+    })
+    // Its runner may have ended it just now, and a changed page can send it again.
+    if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
+    if (decision.refusal !== undefined) return this.#answer({ ...decision, changed: [] })
+    if (decision.runner?.id !== parts.room.id) {
+      if (runnerLeftMs(parts, history) > 0 || this.#knows(decision)) return 'run by another'
+      this.stage = 'apply'
+      throw unknown(nameOf(decision))
+    }
+    history.other = undefined
+    if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
+    if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
+    // A mail must not name an invoice that a restored back end would decide anew.
+    await backedUp(parts.peer)
+    try {
+      history.applied = { decision, changed: await this.#apply(decision) }
+    } catch (error) {
+      // The attempts before that give a write time to arrive which makes this one valid.
+      if (this.makesStuck && isRejection(error)) return this.#endRejected(error)
+      throw error
+    }
+    return this.#finish(history.applied)
+  }
+
+  /** Lets the others try an action that keeps failing here. They may have what this one lacks. */
+  async release(): Promise<void> {
+    if (this.#runner === undefined || this.history.unrecorded.size > 0) return
+    const runner = { ...this.#runner, id: 'nobody' }
+    await this.#proposer.propose(agreed =>
+      agreed?.refusal === undefined && agreed?.runner?.id === this.parts.room.id
+        ? { ...agreed, runner }
+        : agreed
+    )
+  }
+
+  #mayRun(agreed: Decision): boolean {
+    if (agreed.refusal !== undefined) return false
+    const { history, parts } = this
+    const { runner } = agreed
+    if (runner?.id === parts.room.id) return true
+    const met = history.other?.runner
+    if (history.other === undefined || met?.id !== runner?.id || met?.attempt !== runner?.attempt)
+      history.other = { runner, sinceMs: parts.surroundings.monotonicMs() }
+    return runnerLeftMs(parts, history) === 0 && this.#knows(agreed)
+  }
+
+  /** Any back end can end an abandoned action. */
+  #knows(decision: Accepted): boolean {
+    const { definitions, stuck } = this.parts
+    return (
+      definitions.has(nameOf(decision)) ||
+      decision.isAbandoned === true ||
+      stuck.isAbandoned(this.name)
+    )
+  }
+
+  #asRunner(decision: Decision): Decision {
+    if (decision.refusal !== undefined) return decision
+    const { room, stuck } = this.parts
+    const { id, attempt = 0 } = decision.runner ?? {}
+    const isOwnRound = id === room.id && attempt === this.#runner?.attempt
+    this.#runner = { id: room.id, attempt: isOwnRound ? attempt : attempt + 1 }
+    const end = stuck.isAbandoned(this.name) && ({ isAbandoned: true } as const)
+    return { ...decision, runner: this.#runner, ...end }
+  }
+
+  async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
+    const { definitions, stuck, room } = this.parts
+    const { history, attempts } = this
+    assert(decision.runner?.id === room.id, 'only the agreed runner applies an action')
+    assert(history.applied === undefined, 'an apply that has ended does not run again')
+    // An `apply` that ends its process reports nothing.
+    if (attempts > stuckAfterAttempts && !stuck.has(this.name))
+      await stuck.report(this, 'apply', unended())
+    const steps = new Steps(this.parts, {
+      action: this.name + (decision.salted?.salt ?? ''),
+      isRepeated: attempts > 1,
+      expiresAt: this.expiresAt,
+      unrecorded: history.unrecorded,
+      results: history.results,
+      report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
+    })
+    const { begun, once, update, step, startJob } = steps
+    this.stage = 'apply'
+    const definition = definitions.get(nameOf(decision))
+    if (definition === undefined) throw unknown(nameOf(decision))
+    const applying = { ...factsOf(this), once, update, step, startJob }
+    await writingAs({ via: 'action', name: nameOf(decision), user: this.sender.user }, () =>
+      runSteps(this.parts, begun, () => definition.apply(decision.plan, applying))
+    )
+    this.stage = 'store'
+    return steps.changed
+  }
+
+  /** The end is agreed first, so that no other back end applies an action that was answered as refused. */
+  async #endRejected(error: StoreError): Promise<WrittenAnswer> {
+    const { id } = this.parts.room
+    const ended = await this.#proposer.propose(agreed =>
+      agreed?.refusal === undefined && agreed?.runner?.id === id
+        ? { ...agreed, isAbandoned: true }
+        : agreed
+    )
+    if (ended?.refusal !== undefined || ended?.isAbandoned !== true) throw error
+    this.parts.failed({ stage: 'apply', action: this.subject, error })
+    this.stage = 'store'
+    const reason = `${String(error.details['reason'])} This was given up, and may be partly done.`
+    return this.#giveUp(ended, refused('abandoned', reason))
+  }
+
+  async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<WrittenAnswer> {
+    await this.claims.giveUpRights(this.name, decision.claims)
+    return this.#answer({ ...answer, changed: [] })
+  }
+
+  async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<WrittenAnswer> {
+    for (const [claim, holder] of decision.releases) await this.claims.release(claim, holder)
+    return this.#answer({ changed })
+  }
+
+  async #hasAnswer(): Promise<boolean> {
+    const { peer, signal } = this.parts
+    const key = [answersList(this.sender.name), this.action.id] as const
+    return (await peer.get(key, { ...majorityOf(peer).read, signal })).values.length > 0
+  }
+
+  /** It gets its expiry when its device has seen it (`tidying.ts`). */
+  async #answer(answer: StoredAnswer): Promise<WrittenAnswer> {
+    const { peer, signal } = this.parts
+    const key = [answersList(this.sender.name), this.action.id] as const
+    const options = { ...majorityOf(peer).write, signal }
+    // If the answer itself is lost, a restored back end finds all steps done, and gives it again.
+    await backedUp(peer)
+    const { context } = await peer.put(key, null, anyJson.encode(answer), options)
+    return { answer, context }
+  }
+}
+
+function nameOf({ name, salted }: Accepted): string {
+  return salted?.name ?? name
+}
+
+/** True if the model has said no. With a cause, one of its functions has thrown, which a deploy can mend. */
+function isRejection(error: unknown): error is StoreError {
+  return isStoreError(error) && error.code === 'ERR_REJECTED' && error.cause === undefined
+}
+
+function unended(): StoreError {
+  return new StoreError(
+    'ERR_USAGE',
+    'The back ends of the earlier attempts have gone. This action may be what crashes them.'
+  )
+}

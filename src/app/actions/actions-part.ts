@@ -1,0 +1,119 @@
+/** The actions of a device as its peer sees them: a state, two counts, and the problems. */
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { PartWork, Problem } from '../../store/api/parts.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import { live, type Live } from '../../store/support/live.ts'
+import { following } from '../runtime/work.ts'
+import { actionsIn } from './stored.ts'
+import type { ActionProblem, ActionsState, RefusedAction, SentAction } from './types.ts'
+
+export interface ActionsOfPage {
+  readonly peer: Peer
+  readonly inboxKey: Uint8Array
+  readonly state: Live<ActionsState>
+  /** False until the tab has read the inbox, which may have actions of an earlier page. */
+  readonly isKnown: Live<boolean>
+  /** True while a call of `send` is under way in this tab. */
+  readonly isSaving: Live<boolean>
+  readonly retry: (action: RefusedAction) => Promise<void>
+  readonly dismiss: (id: string) => Promise<void>
+}
+
+export function workOfActions(page: ActionsOfPage): Live<PartWork> {
+  const { peer, inboxKey, state, isKnown, isSaving } = page
+  const writes = peer.sync()
+  // The state of a waiting action also changes when the device loses its servers.
+  const members = live<unknown>(undefined, (set, signal) =>
+    peer.addEventListener('members:changed', set, { signal })
+  )
+  let last: { readonly from: readonly unknown[]; readonly work: PartWork } | undefined
+  return following([state, isKnown, isSaving, writes, members, peer.refused()], () => {
+    const { waiting, refused, stuck } = state.snapshot()
+    const where = isSaving.snapshot()
+      ? 'saving'
+      : stateOf(state.snapshot(), isKnown.snapshot(), peer)
+    const refusedWrites = peer.refused().snapshot()
+    const from = [waiting, refused, stuck, where, refusedWrites]
+    if (last?.from.every((each, at) => each === from[at]) === true) return last.work
+    // A write of the inbox that the owners have refused is in no view, and has actions too.
+    const unseen = new Set(
+      refusedWrites
+        .filter(({ keys }) => keys.some(key => equalBytes(key, inboxKey)))
+        .flatMap(({ values: [bytes] }) => (bytes === undefined ? [] : actionsIn(bytes)))
+        .map(({ id }) => id)
+    )
+    for (const { id } of [...waiting, ...refused]) unseen.delete(id)
+    const work = {
+      state: where,
+      unsent: waiting.length,
+      refused: refused.length + unseen.size,
+      problems:
+        last?.from[1] === refused && last.from[2] === stuck
+          ? last.work.problems
+          : [
+              ...refused.map(action => problemOf(action, page)),
+              ...(stuck ? [stuckProblem(stuck)] : [])
+            ],
+      key: inboxKey
+    }
+    last = { from, work }
+    return work
+  })
+}
+
+function stateOf({ waiting, refused }: ActionsState, isKnown: boolean, peer: Peer): SyncState {
+  if (refused.length > 0) return 'refused'
+  if (waiting.length === 0 && isKnown) return 'on the server'
+  return peer.status().state === 'isolated' ? 'waiting for the network' : 'saved here'
+}
+
+const reasons = {
+  input: 'A request was not valid.',
+  unknown: 'The server does not know a request of this version of the app.',
+  failed: 'A request has failed at the server. It may work if you try again.',
+  conflict: 'A request has clashed with another one.',
+  old: 'A request is too old, and may have been carried out already.'
+} as const
+
+function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Problem {
+  const { id, name, code, reason } = action
+  const problem: ActionProblem = {
+    id,
+    kind: 'action',
+    action,
+    // A rule's reason is the app's own text for its users.
+    reason: code === 'rule' || code === 'abandoned' ? reason : reasons[code],
+    error: new StoreError(
+      'ERR_FORBIDDEN',
+      `The action ${JSON.stringify(name)} was refused as '${code}': ${reason}`,
+      { details: { id, refusal: code } }
+    ),
+    retry: () => retry(action),
+    discard: () => dismiss(id)
+  }
+  return problem
+}
+
+function stuckProblem(action: SentAction): Problem {
+  const { id, name } = action
+  const reason = 'A request keeps failing at the server, and later ones wait for it.'
+  const error = new StoreError(
+    'ERR_ACTION_STUCK',
+    `The action ${JSON.stringify(name)} keeps failing. It may be partly done, so only an operator ` +
+      'can abandon it.',
+    { details: { id } }
+  )
+  const problem: ActionProblem = {
+    id,
+    kind: 'action',
+    action: { ...action, code: 'stuck', reason },
+    reason,
+    error,
+    // The back ends go on trying it, and sending it again would do it twice.
+    retry: () => Promise.resolve(),
+    discard: () => Promise.reject(error)
+  }
+  return problem
+}

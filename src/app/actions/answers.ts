@@ -1,0 +1,163 @@
+/**
+ * The answers to a device's actions, as one tab learns of them.
+ *
+ * An answer and the entries that its action has changed arrive by different watches, in either
+ * order. If the action stopped waiting with its answer, the screen could fall back to the old value
+ * for a moment. So the tab first reads those entries, which brings their live values up to date.
+ */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
+import { actionsName, answersGroup } from '../../store/support/action-keys.ts'
+import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
+import type { ActionAnswer } from './types.ts'
+
+/** A read may resolve before its value has reached the live values of a tab that does not lead. */
+const patchMs = 50
+const readsAtOnce = 16
+const backoff = { firstMs: 200, longestMs: 5000 }
+
+export class Answers {
+  /** Why the answers cannot be watched. */
+  error: StoreError | undefined
+  readonly #parts: ProposerParts
+  readonly #entries: CodecCollection<StoredAnswer>
+  readonly #onChange: () => void
+  /** The answers that have arrived, of the actions that somebody wants. */
+  readonly #arrived = new Map<string, StoredAnswer>()
+  readonly #shown = new Set<string>()
+  readonly #unread: string[] = []
+  readonly #waiters = new Set<{ readonly id: string; settle(answer: ActionAnswer): void }>()
+  #listed: LiveEntries<StoredAnswer>['entries'] = []
+  #wanted: ReadonlySet<string> = new Set()
+  #watch: { readonly from: string; stop(): void } | undefined
+  #isReading = false
+
+  constructor(parts: ProposerParts, sender: string, onChange: () => void) {
+    const [user = '', peerId = ''] = sender.split(':')
+    // Two back ends may both write the answer. It is the same, because it follows from the decision.
+    const codec = anyJson as Codec<StoredAnswer>
+    this.#entries = parts.peer
+      .collection(actionsName, { codec, merge: 'last-write-wins' })
+      .in(answersGroup)
+      .in(user)
+      .in(peerId)
+    this.#parts = parts
+    this.#onChange = onChange
+  }
+
+  /** The answer, once the screen has what its action has changed. */
+  shown(id: string): StoredAnswer | undefined {
+    return this.#shown.has(id) ? this.#arrived.get(id) : undefined
+  }
+
+  /** True if the action has no answer, and a back end has written this note on it. */
+  hasNote(id: string, noteIdOf: (id: string) => string): boolean {
+    const noteId = noteIdOf(id)
+    return !this.#arrived.has(id) && this.#listed.some(entry => entry.id === noteId)
+  }
+
+  /** Watches for the answers to these actions and to the awaited ones, and forgets all others. */
+  follow(actions: readonly StoredAction[]): void {
+    const ids = actions.map(({ id }) => id)
+    this.#wanted = new Set([...ids, ...Array.from(this.#waiters, ({ id }) => id)])
+    for (const id of this.#arrived.keys()) if (!this.#wanted.has(id)) this.#arrived.delete(id)
+    for (const id of this.#shown) if (!this.#wanted.has(id)) this.#shown.delete(id)
+    // Ids sort by time, so the range leaves out the many answers of the last weeks.
+    const missing = [...this.#wanted].filter(id => !this.#arrived.has(id))
+    // A refusal may have arrived before its input moved to it.
+    for (const { id, stub } of actions) {
+      const answer = stub && this.#arrived.get(id)
+      if (answer?.refusal !== undefined && answer.moved === undefined) missing.push(id)
+    }
+    const [from] = missing.toSorted()
+    const old = this.#watch
+    if (from === old?.from || this.#parts.signal.aborted) return
+    this.#watch = undefined
+    if (from === undefined) this.error = undefined
+    else {
+      // The listener is called within `subscribe`, when this call is not over yet.
+      const take = (state: LiveEntries<StoredAnswer>): void =>
+        queueMicrotask(() => this.#take(state))
+      this.#watch = { from, stop: this.#entries.live({ from }).subscribe(take) }
+    }
+    old?.stop()
+  }
+
+  async waitFor(id: string, signal: AbortSignal | undefined): Promise<ActionAnswer> {
+    const { peer } = this.#parts
+    const known = this.shown(id)
+    if (known !== undefined) return { refusal: known.refusal }
+    const { promise, resolve, reject } = Promise.withResolvers<ActionAnswer>()
+    const waiter = { id, settle: resolve }
+    const abort = (): void =>
+      reject(new StoreError('ERR_ABORTED', 'The signal has ended the wait. The action goes on.'))
+    const unsubscribe = peer.stopped().subscribe(reason => reason && reject(reason))
+    signal?.addEventListener('abort', abort)
+    if (signal?.aborted === true) abort()
+    this.#waiters.add(waiter)
+    if (!this.#wanted.has(id)) this.#onChange()
+    return promise.finally(() => {
+      this.#waiters.delete(waiter)
+      signal?.removeEventListener('abort', abort)
+      unsubscribe()
+    })
+  }
+
+  #take(state: LiveEntries<StoredAnswer>): void {
+    this.error = state.error
+    this.#listed = state.entries
+    for (const { id, value } of state.entries) {
+      if (!this.#wanted.has(id)) continue
+      const isNews = !this.#arrived.has(id)
+      if (isNews || value.moved !== undefined) this.#arrived.set(id, value)
+      if (!isNews) continue
+      if (value.changed.length === 0) this.#show(id)
+      else this.#unread.push(id)
+    }
+    this.#onChange()
+    if (!this.#isReading) void this.#readChanges()
+  }
+
+  #show(id: string): void {
+    const answer = this.#arrived.get(id)
+    if (answer === undefined) return
+    this.#shown.add(id)
+    for (const waiter of this.#waiters)
+      if (waiter.id === id) waiter.settle({ refusal: answer.refusal })
+  }
+
+  async #readChanges(): Promise<void> {
+    const { peer, surroundings, signal } = this.#parts
+    this.#isReading = true
+    while (this.#unread.length > 0 && !signal.aborted) {
+      const ids = this.#unread.splice(0)
+      const changed = ids.flatMap(id => this.#arrived.get(id)?.changed ?? [])
+      // The readers share one iterator.
+      const keys = new Map(changed.map(key => [JSON.stringify(key), key])).values()
+      const read = async (): Promise<void> => {
+        for (const key of keys) await this.#read(key)
+      }
+      await Promise.all(Array.from({ length: readsAtOnce }, read))
+      if (this.#parts.signal.aborted) break
+      await pause(surroundings, peer.status().tab === 'follower' ? patchMs : 0, signal)
+      for (const id of ids) this.#show(id)
+      this.#onChange()
+    }
+    this.#isReading = false
+  }
+
+  /** An entry that this device may not read is on none of its screens. */
+  async #read(key: readonly [string, string]): Promise<void> {
+    const { peer, surroundings, signal } = this.#parts
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        return void (await peer.get(key, majorityOf(peer).read))
+      } catch (error) {
+        if (!isStoreError(error) || !error.retryable) return
+        await pause(surroundings, backoffMs(surroundings, failures, backoff), signal)
+      }
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/** What the two halves of an attempt at an action share: deciding it, and carrying it out. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import type { BegunCalls } from './begun-calls.ts'
+import type { Claims } from './claims.ts'
+import type { ActionDefinition, Deciding } from './definition.ts'
+import type { Room } from './room.ts'
+import type { KeptResult } from './kept-result.ts'
+import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
+import type { StuckActions } from './stuck-actions.ts'
+import type { ActionFailure } from './types.ts'
+
+export interface RunParts extends ProposerParts {
+  readonly definitions: ReadonlyMap<string, ActionDefinition>
+  readonly room: Room
+  readonly stuck: StuckActions
+  failed(failure: ActionFailure): void
+}
+
+export interface Sender {
+  /** `user:peerId` */
+  readonly name: string
+  readonly user: string
+  readonly peerId: string
+}
+
+/** What this back end's earlier attempts at an action have met. */
+export interface History {
+  /** How often `decide` or `apply` has failed. */
+  failures: number
+  /** How often `decide` has thrown for a reason that will not pass. */
+  decideFailures: number
+  /** Since when it has met names that it does not know. */
+  readonly unknown: { sinceMs: number | undefined }
+  /** Since when it has found too many calls of `decide` that have not ended. */
+  unendedSinceMs?: number | undefined
+  /** The attempt of another back end that it waits for. */
+  other?: { readonly runner: Runner | undefined; readonly sinceMs: number } | undefined
+  /** Is set once `apply` has ended. A later attempt only writes what is missing. */
+  applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
+  readonly unrecorded: Map<string, string>
+  readonly results: Map<string, KeptResult>
+}
+
+export interface Attempt {
+  readonly parts: RunParts
+  readonly sender: Sender
+  readonly action: StoredAction
+  /** `sender:id`, which is unique in the cluster. */
+  readonly name: string
+  readonly history: History
+  readonly claims: Claims
+  /** When the records that it writes expire. */
+  readonly expiresAt: number
+  /** True if 0.3.0 may have answered it so long ago that no record is left. */
+  readonly mayBeForgotten: boolean
+  /** What it is doing, or was doing when it threw. */
+  stage: ActionFailure['stage']
+}
+
+/** `writtenMs` is that of the sender's inbox. With it, one slow clock shortens no record's life. */
+export function recordExpiry(surroundings: Surroundings, writtenMs: number): number {
+  return Math.max(Math.floor(surroundings.wallMs()), writtenMs) + actionRecordMsMax
+}
+
+export function factsOf({
+  sender,
+  action,
+  parts
+}: Attempt): Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
+  const { user, peerId } = sender
+  return { user, peerId, id: action.id, strict: majorityOf(parts.peer).read }
+}
+
+/**
+ * A function of the app that never returns would keep its turn from other users. Once the peer has
+ * stopped, nothing that it returns can be stored, and no timer may keep the process alive for it.
+ */
+export async function inTime<Result>(
+  { surroundings, signal }: Pick<RunParts, 'surroundings' | 'signal'>,
+  work: Result | Promise<Result>,
+  timeoutMs: number = actionStepMsMax
+): Promise<Result> {
+  const { promise: late, reject } = Promise.withResolvers<never>()
+  const cancel = surroundings.schedule(timeoutMs, () =>
+    reject(new StoreError('ERR_USAGE', `The function has not ended in ${timeoutMs} ms.`))
+  )
+  const onStop = (): void => reject(new StoreError('ERR_CLOSED', 'The peer has stopped.'))
+  if (signal.aborted) onStop()
+  signal.addEventListener('abort', onStop)
+  return Promise.race([work, late]).finally(() => {
+    cancel()
+    signal.removeEventListener('abort', onStop)
+  })
+}
+
+const lastStepMsMax = actionStepMsMax / 3
+
+/** Runs a function of the app in its time, and waits for the steps that it has begun. */
+export async function runSteps(
+  parts: ProposerParts,
+  begun: BegunCalls,
+  run: () => unknown,
+  timeoutMs?: number
+): Promise<void> {
+  try {
+    await inTime(parts, begun.around(run), timeoutMs)
+  } catch (error) {
+    begun.close(error)
+    // The minute may be over in the middle of a step, which the next run would begin again.
+    await inTime(parts, begun.settled(), lastStepMsMax).catch(() => undefined)
+    throw error
+  }
+}
+
+export function unknown(name: string): StoreError {
+  return new StoreError(
+    'ERR_NOT_FOUND',
+    `This back end has no action ${JSON.stringify(name)}. It waits for a back end that has.`
+  )
+}

@@ -1,0 +1,230 @@
+/**
+ * A back end: it follows the inboxes, the copies of begun actions and the list of stuck ones, and has
+ * a queue for each device that has work.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import {
+  begunList,
+  inboxGroups,
+  inboxList,
+  partsOfSender,
+  pauseKey,
+  stuckList
+} from '../../store/support/action-keys.ts'
+import { holdUpStop } from '../../store/support/before-stop.ts'
+import { by, metric } from '../../store/support/prometheus-text.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import type { Sender } from './attempt.ts'
+import type { ActionDefinition } from './definition.ts'
+import { followList } from './follow-list.ts'
+import { inboxIn } from './inbox-value.ts'
+import { Room } from './room.ts'
+import { SenderQueue, type QueueParts } from './sender-queue.ts'
+import { StuckActions } from './stuck-actions.ts'
+import { Tidying } from './tidying.ts'
+import { Turns } from './turns.ts'
+import type { ActionFailure, ActionServer, RefusalCode } from './types.ts'
+
+type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current'
+
+export class BackEnd implements ActionServer {
+  readonly #parts: QueueParts
+  readonly #ending: AbortController
+  readonly #stopping = new AbortController()
+  readonly #tidying: Tidying
+  readonly #queues = new Map<string, SenderQueue>()
+  readonly #drains = new Set<Promise<void>>()
+  readonly #feeds: readonly Promise<void>[]
+  readonly #currentLists = new Set<string>()
+  // They start at 0, because Prometheus sees no increase in the first sample of a series.
+  readonly #answers: Record<'accepted' | RefusalCode, number> = {
+    accepted: 0,
+    rule: 0,
+    input: 0,
+    unknown: 0,
+    failed: 0,
+    conflict: 0,
+    old: 0,
+    abandoned: 0
+  }
+  readonly #errors: Record<ActionFailure['stage'], number> = { decide: 0, apply: 0, store: 0 }
+  #isPaused = false
+  #stopped: Promise<void> | undefined
+
+  constructor(
+    surroundings: Surroundings,
+    peer: Peer,
+    definitions: ReadonlyMap<string, ActionDefinition>,
+    onError: (failure: ActionFailure) => unknown
+  ) {
+    this.#ending = endingWith(peer)
+    const { signal } = this.#ending
+    const basics = { peer, surroundings, signal }
+    const lookAgain = (): void => this.#queues.forEach(queue => queue.lookAgain())
+    this.#parts = {
+      ...basics,
+      stopping: this.#stopping.signal,
+      definitions,
+      room: new Room(basics, lookAgain),
+      stuck: new StuckActions(basics),
+      turns: new Turns(surroundings),
+      isPaused: async () => {
+        const { values } = await peer.get(pauseKey, { ...majorityOf(peer).read, signal })
+        return (this.#isPaused = values.length > 0)
+      },
+      answered: (sender, id, written) => {
+        this.#answers[written.answer.refusal?.code ?? 'accepted'] += 1
+        this.#tidying.wrote(sender, id, written)
+      },
+      failed: failure => {
+        this.#errors[failure.stage] += 1
+        // A reporter that throws must not end a queue.
+        void (async () => onError(failure))().catch(() => undefined)
+      }
+    }
+    this.#tidying = new Tidying({
+      ...this.#parts,
+      isBusy: sender => (sender === undefined ? this.#queues.size > 0 : this.#queues.has(sender))
+    })
+    this.#stopping.signal.addEventListener('abort', lookAgain)
+    signal.addEventListener('abort', () => this.#stopping.abort())
+    // An app that only stops its peer has not crashed either.
+    const letGo = holdUpStop(peer, ({ timeoutMs }) => {
+      void this.stop()
+      return pause(surroundings, timeoutMs, signal)
+    })
+    signal.addEventListener('abort', letGo)
+    this.#feeds = [
+      ...inboxGroups.map(group =>
+        this.#follow(inboxList(group), (item, entry, isLive) =>
+          this.#tookInbox(item, entry, isLive)
+        )
+      ),
+      this.#follow(begunList, (item, entry) => this.#tookCopy(item, entry)),
+      this.#follow(stuckList, (item, entry) => {
+        const news = this.#parts.stuck.took(item, entry)
+        if (news !== undefined) this.#queues.get(news.sender)?.tookStuck(news.isOrder)
+      })
+    ]
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    const named = (prefix: string, counts: Record<string, number>): Record<string, number> =>
+      Object.fromEntries(Object.entries(counts).map(([name, count]) => [prefix + name, count]))
+    return {
+      ...named('actions.', this.#gauges()),
+      ...named('actions.answers.', this.#answers),
+      ...named('actions.errors.', this.#errors)
+    }
+  }
+
+  metricsText(): string {
+    const { waiting, failing, stuck, paused, stalledMs, current } = this.#gauges()
+    return [
+      metric('actions_waiting', 'gauge', 'Actions without a known answer.', waiting),
+      metric('actions_failing', 'gauge', 'Devices whose next action has failed here.', failing),
+      metric('actions_stuck', 'gauge', 'Actions that keep failing, at any back end.', stuck),
+      metric('actions_paused', 'gauge', '1 while actions wait because of a pause.', paused),
+      metric(
+        'actions_stalled_seconds',
+        'gauge',
+        'The longest time for which a device has waited without getting any answer.',
+        stalledMs / 1000
+      ),
+      metric('actions_current', 'gauge', '1 while this back end hears of all actions.', current),
+      metric(
+        'actions_answers_total',
+        'counter',
+        'Answers that this back end has written.',
+        by('answer', Object.entries(this.#answers))
+      ),
+      metric(
+        'actions_errors_total',
+        'counter',
+        'Failed attempts of this back end.',
+        by('stage', Object.entries(this.#errors))
+      )
+    ].join('')
+  }
+
+  stop(): Promise<void> {
+    return (this.#stopped ??= this.#stop())
+  }
+
+  /** It leaves the room last, so that nobody takes over what it still runs. */
+  async #stop(): Promise<void> {
+    this.#parts.room.announceStop()
+    this.#stopping.abort()
+    await Promise.all(this.#drains)
+    await this.#tidying.stop()
+    this.#ending.abort()
+    await Promise.all(this.#feeds)
+  }
+
+  #gauges(): Record<Gauge, number> {
+    const nowMs = this.#parts.surroundings.monotonicMs()
+    const current = Number(this.#currentLists.size === this.#feeds.length)
+    const paused = Number(this.#isPaused && this.#queues.size > 0)
+    const stuck = this.#parts.stuck.count
+    const gauges = { waiting: 0, failing: 0, stuck, paused, stalledMs: 0, current }
+    for (const queue of this.#queues.values()) {
+      gauges.waiting += queue.waiting().length
+      gauges.failing += Math.min(queue.failures, 1)
+      gauges.stalledMs = Math.max(gauges.stalledMs, Math.round(nowMs - queue.stalledSinceMs))
+    }
+    return gauges
+  }
+
+  /** `isLive` is false for what the list had before this back end caught up with it. */
+  #follow(
+    list: string,
+    took: (item: string, entry: RangeEntry, isLive: boolean) => void
+  ): Promise<void> {
+    return followList(this.#parts, list, ({ changes, reset, isCurrent }) => {
+      if (reset && list === stuckList) this.#parts.stuck.reset()
+      for (const entry of changes) took(entry.itemText ?? '', entry, this.#currentLists.has(list))
+      if (isCurrent) this.#currentLists.add(list)
+      else this.#currentLists.delete(list)
+    })
+  }
+
+  #tookInbox(name: string, entry: RangeEntry, isLive: boolean): void {
+    const sender = senderNamed(name)
+    if (sender === undefined) return
+    const inbox = inboxIn(entry, sender.peerId)
+    this.#change(sender, queue => queue.setInbox(inbox, isLive))
+    this.#tidying.tookInbox(sender, inbox)
+  }
+
+  #tookCopy(item: string, entry: RangeEntry): void {
+    const sender = senderNamed(item.slice(0, item.lastIndexOf(':')))
+    if (sender !== undefined) this.#change(sender, queue => queue.setCopy(item, entry))
+  }
+
+  #change(sender: Sender, change: (queue: SenderQueue) => void): void {
+    const known = this.#queues.get(sender.name)
+    if (known !== undefined) return change(known)
+    const queue = new SenderQueue(this.#parts, sender, this.#tidying.answeredOf(sender.name))
+    change(queue)
+    if (queue.isIdle || this.#stopping.signal.aborted) return
+    this.#queues.set(sender.name, queue)
+    const drain = this.#drain(sender.name, queue)
+    this.#drains.add(drain)
+    void drain.then(() => this.#drains.delete(drain))
+  }
+
+  async #drain(sender: string, queue: SenderQueue): Promise<void> {
+    // A page of the feed may come between the end of `drain` and this line.
+    while (!queue.isIdle && !this.#stopping.signal.aborted) await queue.drain()
+    this.#queues.delete(sender)
+    this.#tidying.drained(sender)
+  }
+}
+
+function senderNamed(name: string): Sender | undefined {
+  const parts = partsOfSender(name)
+  return parts && { name, ...parts }
+}

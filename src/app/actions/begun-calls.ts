@@ -1,0 +1,55 @@
+/**
+ * The calls that one run of `decide` or `apply` has begun. The run waits for those that the app has
+ * not awaited, and fails with any of them.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+
+export class BegunCalls {
+  readonly #calls: Promise<unknown>[] = []
+  #failed: Promise<never> | undefined
+
+  /**
+   * After a failure, all later calls fail with it. A failed `update` may have been stored, and an
+   * app that caught the error and called again would make a second step of it.
+   */
+  add<Result>(begin: () => Promise<Result>): Promise<Result> {
+    if (this.#failed !== undefined) return this.#failed
+    const call = begin()
+    call.catch(() => void (this.#failed ??= call as Promise<never>))
+    this.#calls.push(call)
+    return call
+  }
+
+  /**
+   * Runs a function of the app, and then waits for its calls. Also if it throws: the next run would
+   * repeat a step that is still under way.
+   */
+  async around<Result>(run: () => Result | Promise<Result>): Promise<Result> {
+    let result: Result
+    try {
+      result = await run()
+    } catch (error) {
+      this.close(error)
+      throw error
+    } finally {
+      await this.settled()
+    }
+    await this.ended()
+    return result
+  }
+
+  async settled(): Promise<void> {
+    for (const call of this.#calls) await call.catch(() => undefined)
+  }
+
+  async ended(): Promise<void> {
+    await Promise.all(this.#calls)
+  }
+
+  /** The run is over, so the calls that it still makes fail. */
+  close(cause: unknown): void {
+    const message = 'This run of apply has failed or taken too long. The next one makes this call.'
+    this.#failed ??= Promise.reject(new StoreError('ERR_ABORTED', message, { cause }))
+    this.#failed.catch(() => undefined)
+  }
+}

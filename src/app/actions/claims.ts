@@ -1,0 +1,143 @@
+/**
+ * Claims: things that only one action may have. A claim is a key of `agree` whose value names the
+ * action that holds it.
+ *
+ * An action takes its claims before it is decided, and may then be refused. So a holder counts only
+ * if its agreed decision lists the claim. Decisions expire, and so the claims of an accepted action
+ * are also written to a key that stays.
+ *
+ * A release is a key that stays, too. Emptying the claim would not do: a back end that has stalled
+ * in `decide` could wake up, and take the claim again for the action that has lost it.
+ *
+ * The right to release one holder's claim is a claim itself. Otherwise two actions could cancel one
+ * booking, and the slower one would erase the next booking.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { claimBytesMax } from '../../dynamo/core/limits.ts'
+import {
+  answersList,
+  claimKey,
+  decisionKey,
+  keptClaimsKey,
+  releaseKey
+} from '../../store/support/action-keys.ts'
+import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { utf8, utf8Bytes } from '../../store/support/text.ts'
+import { agreeIn } from '../agree/agree.ts'
+import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
+import { anyJson, refused, type Decision } from './stored.ts'
+
+/** How long an action waits for an undecided holder. Two that wait for each other end by this. */
+const patienceMs = 10_000
+const polling = { firstMs: 10, longestMs: 1000 }
+const rightPrefix = '@actions:release:'
+
+export class Claims {
+  readonly #parts: ProposerParts
+  readonly #expiresAt: number
+
+  /** `expiresAt` is for the decisions that it writes. */
+  constructor(parts: ProposerParts, expiresAt: number) {
+    this.#parts = parts
+    this.#expiresAt = expiresAt
+  }
+
+  /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
+  async take(claim: string, action: string): Promise<boolean> {
+    const { peer, signal } = this.#parts
+    // A changed page can send an id again when its decision has expired, and the claim has not.
+    const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
+    const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
+    return isHeld && values.length === 0
+  }
+
+  async #take(claim: string, action: string): Promise<boolean> {
+    for (let loser: string | undefined; ;) {
+      const holder = await this.#change(claim, old => (old === loser ? action : (old ?? action)))
+      if (holder === action) return true
+      if (await this.#keeps(holder, claim)) return false
+      loser = holder
+    }
+  }
+
+  /** The action that holds the claim, if it has this id. */
+  async holderOf(claim: string, id: string): Promise<string | undefined> {
+    const holder = await this.#change(claim, old => old)
+    return holder?.endsWith(`:${id}`) === true && (await this.#keeps(holder, claim))
+      ? holder
+      : undefined
+  }
+
+  /** Called once the decision is agreed. */
+  async keep(action: string, claims: readonly string[]): Promise<void> {
+    const { peer, signal } = this.#parts
+    const [key, { read, write }] = [keptClaimsKey(action), majorityOf(peer)]
+    await peer.update(key, () => anyJson.encode(claims), { ...read, ...write, signal })
+  }
+
+  /** It names the holder, so that a repetition does not free the claim of a later action. */
+  async release(claim: string, holder: string): Promise<void> {
+    const { peer, signal } = this.#parts
+    const { read, write } = majorityOf(peer)
+    await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })
+  }
+
+  /** An abandoned action releases nothing, and leaves that to a later one. */
+  async giveUpRights(action: string, claims: readonly string[]): Promise<void> {
+    for (const claim of claims) if (claim.startsWith(rightPrefix)) await this.release(claim, action)
+  }
+
+  async #keeps(holder: string, claim: string): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#parts
+    const options = { ...majorityOf(peer).read, signal }
+    if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
+    const at = holder.lastIndexOf(':')
+    const [sender, id] = [holder.slice(0, at), holder.slice(at + 1)]
+    const untilMs = surroundings.monotonicMs() + patienceMs
+    for (let look = 1; ; look++) {
+      const [kept] = (await peer.get(keptClaimsKey(holder), options)).values
+      if (kept !== undefined) return (anyJson.decode(kept) as readonly string[]).includes(claim)
+      const { values: answers } = await peer.get([answersList(sender), id], options)
+      if (answers.length > 0 || surroundings.monotonicMs() >= untilMs) break
+      await pause(surroundings, backoffMs(surroundings, look, polling), signal)
+    }
+    // A holder that is still undecided is refused, or it could be accepted with a claim it has
+    // lost.
+    const decision = await new Proposer<Decision>(
+      this.#parts,
+      decisionKey(holder),
+      this.#expiresAt
+    ).propose(old => old ?? refused('conflict', 'Somebody else asked for it at the same time.'))
+    return decision.refusal === undefined && decision.claims.includes(claim)
+  }
+
+  #change<Next extends string | undefined>(
+    claim: string,
+    change: (holder: string | undefined) => Next
+  ): Promise<Next> {
+    const { peer, surroundings, signal } = this.#parts
+    return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
+  }
+}
+
+export function checkClaim(claim: string): void {
+  if (typeof claim !== 'string' || claim === '' || utf8Bytes(claim) > claimBytesMax)
+    throw new StoreError('ERR_OPTIONS', `A claim must be a text of 1..${claimBytesMax} bytes.`)
+  if (claim.startsWith(rightPrefix))
+    throw new StoreError('ERR_OPTIONS', `A claim must not begin with ${rightPrefix}`)
+}
+
+/** The claim that an action needs to release this claim of this holder. */
+export function rightToRelease(claim: string, holder: string): string {
+  return rightPrefix + hashOf(releaseOf(claim, holder))
+}
+
+function releaseOf(claim: string, holder: string): string {
+  return releaseKey(holder, hashOf(claim))
+}
+
+function hashOf(text: string): string {
+  return toHex(sha256(utf8(text)))
+}

@@ -1,0 +1,181 @@
+/** What an app says about each of its actions. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import { kindOf } from '../../store/support/text.ts'
+import type { StartingJobs } from './job-starts.ts'
+
+/** Next.js loads the package several times, so an app's rules may refuse with another copy. */
+const refusalMark = /* @__PURE__ */ Symbol.for('dynamesh.refusal')
+
+/** What `refuse` returns. */
+export class Refusal {
+  readonly #reason: string
+
+  constructor(reason: string) {
+    this.#reason = reason
+    Object.defineProperty(this, refusalMark, { value: true })
+  }
+
+  get reason(): string {
+    return this.#reason
+  }
+}
+
+export function isRefusal(result: unknown): result is Refusal {
+  return refusalMark in Object(result)
+}
+
+/** What `decide` gets beside the input. */
+export interface Deciding {
+  /** The user that the sender's ticket was issued for. */
+  readonly user: string
+  /** The device that has sent the action. */
+  readonly peerId: string
+  /** The id that `send` has returned. A changed page can choose it, so it proves nothing. */
+  readonly id: string
+  /**
+   * When the action was sent, in milliseconds since 1970, by the device's clock. That may be wrong by
+   * years, and a changed page can choose it.
+   */
+  readonly sentAt: number
+  /** Options for a `get` or `entries` that sees the steps of all answered actions. */
+  readonly strict: { readonly r: number; readonly sloppy: false }
+  /**
+   * Asks for something that only one action may have, and resolves to false if another has it. An
+   * accepted action keeps its claims until a later one releases them. A refused action keeps none.
+   *
+   * @example const plan = (await deciding.claim('seat/12a')) ? '12a' : refuse('It is taken.')
+   */
+  claim(name: string): Promise<boolean>
+  /**
+   * Frees the claim that the action with the id `holderId` holds, if this action is accepted, and
+   * after its steps. Resolves to false if that action does not hold it, or another releases it.
+   *
+   * @example const cancel = (booking: { id: string }) => deciding.release('seat/12a', booking.id)
+   */
+  release(name: string, holderId: string): Promise<boolean>
+}
+
+/** What `apply` gets beside the plan. */
+export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
+  /**
+   * A step that updates an entry once, however often `apply` runs. The sender's page reads the
+   * entry before it stops showing the action as waiting.
+   *
+   * @example await applying.update(likes, 'post', (count = 0) => count + 1)
+   */
+  update<Value>(
+    collection: Pick<Collection<Value>, 'list' | 'update'>,
+    id: string,
+    change: (value: Value | undefined) => Value | undefined
+  ): Promise<void>
+  /**
+   * A step that calls another service. Once `work` has ended, its result is recorded, and a later
+   * run of `apply` gets that result without calling it. If that run uses something which could not be
+   * recorded, such as a method, it fails. The service can take `requestId` as its
+   * idempotency key. Each step of an action needs a name of its own. `work` must not call `step` or
+   * `update`.
+   *
+   * @example const number = await applying.step('receipt', ({ requestId }) => requestId.length)
+   */
+  step<Result>(
+    name: string,
+    work: (options: { readonly requestId: string }) => Result | Promise<Result>
+  ): Promise<Result>
+  /**
+   * Returns the options for any other step: a majority of owners, and a `requestId` that is the
+   * same in each run. A service for emails or payments takes that id as its idempotency key.
+   *
+   * @example const { requestId } = applying.once('receipt')
+   */
+  once(step: string): { readonly requestId: string; readonly w: number; readonly sloppy: false }
+}
+
+/** A call leaves the type parameter `Side` at this default. */
+interface Caller {
+  readonly isCaller: true
+}
+
+/**
+ * The function always has all `Facts`. A test that calls it by hand may leave out the `Later` ones,
+ * which 0.3.0 did not have. Inside the function `Side` is any object, so the first branch holds.
+ * Overloads would not do: the function would get the union of their parameters, which has no `step`.
+ * `startJob` has a parameter of its own, because a caller of 0.5.0 may name `Side`.
+ */
+type Given<Facts, Later extends keyof Facts, Side> = Side extends { readonly isCaller?: never }
+  ? Facts
+  : Omit<Facts, Later> & Partial<Facts>
+
+/** One kind of action. */
+export interface ActionDefinition<
+  Schema extends StandardSchemaV1 = StandardSchemaV1,
+  Plan = unknown
+> {
+  /** A Standard Schema (zod, valibot, arktype). `decide` gets its output. */
+  readonly input: Schema
+  /**
+   * Returns a plan, which is JSON, or `refuse(reason)`. It may run several times and on several
+   * back ends, and one result counts. So it must change nothing.
+   *
+   * @example const decide = (input: { id: string }) => ({ id: input.id, at: Date.now() })
+   */
+  decide<Side extends object = Caller>(
+    input: StandardSchemaV1.InferOutput<Schema>,
+    deciding: Given<Deciding, 'sentAt', Side>
+  ): Plan | Refusal | Promise<Plan | Refusal>
+  /**
+   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off.
+   *
+   * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
+   */
+  apply<Side extends object = Caller, SideOfJobs extends object = Caller>(
+    plan: NoInfer<Plan>,
+    applying: Given<Applying, 'step', Side> & NoInfer<Given<StartingJobs, 'startJob', SideOfJobs>>
+  ): unknown
+}
+
+/** An app's actions by name. */
+export type ActionDefinitions = Readonly<Record<string, ActionDefinition>>
+
+/**
+ * Returns its argument. In TypeScript it gives `decide` the type of the input, and `apply` that of
+ * the plan.
+ *
+ * @example const like = defineAction({ input: schema, decide: id => id, apply: (id, { update }) => update(likes, id, (count = 0) => count + 1) })
+ */
+export function defineAction<Schema extends StandardSchemaV1, Plan>(
+  definition: ActionDefinition<Schema, Plan>
+): ActionDefinition<Schema, Plan> {
+  return definition
+}
+
+/**
+ * Makes the result with which `decide` refuses an action. The page gets the reason, to show it.
+ *
+ * @example const decide = () => refuse('Only a manager may approve.')
+ */
+export function refuse(reason: string): Refusal {
+  if (typeof reason !== 'string')
+    throw new StoreError('ERR_OPTIONS', `refuse needs a text as reason, got ${kindOf(reason)}.`)
+  return new Refusal(reason)
+}
+
+/** A map, so that an action with the name `constructor` finds nothing. */
+export function checkedDefinitions(
+  definitions: ActionDefinitions
+): ReadonlyMap<string, ActionDefinition> {
+  const entries = Object.entries(Object(definitions) as Record<string, unknown>)
+  if (typeof definitions !== 'object' || entries.length === 0)
+    throw new StoreError('ERR_OPTIONS', 'serveActions needs an object with at least one action.')
+  for (const [name, definition] of entries) {
+    const { input, decide, apply } = Object(definition) as Partial<ActionDefinition>
+    if (!('~standard' in Object(input)) || [decide, apply].some(each => typeof each !== 'function'))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `The action ${JSON.stringify(name)} needs a Standard Schema as input, and the functions ` +
+          'decide and apply.'
+      )
+  }
+  return new Map(Object.entries(definitions))
+}

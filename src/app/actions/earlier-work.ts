@@ -1,0 +1,83 @@
+/**
+ * Finds the work that an action must not overtake. The outbox does the waiting
+ * (`store/sync/outbox/waiting-actions.ts`), and knows its own writes. It has to be given the typed text,
+ * and to be told of the parts that keep work elsewhere, as files do.
+ */
+import type { DevicePart } from '../../store/api/parts.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { teamsActionName } from '../../store/support/action-keys.ts'
+import { awaited } from '../../store/support/awaited.ts'
+import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import type { StoredAction } from './stored.ts'
+
+/** How long `send` waits for a part of the app's own, whose work may need the network. */
+const handOverMs = 250
+
+export class EarlierWork {
+  readonly #peer: Peer
+  readonly #surroundings: Surroundings
+
+  constructor(peer: Peer, surroundings: Surroundings) {
+    this.#peer = peer
+    this.#surroundings = surroundings
+  }
+
+  /** The kinds of the parts that have stored work now. An action names them, since they open later. */
+  kindsWithWork(): readonly string[] {
+    const stored = this.#withWork().filter(({ name }) => name !== undefined)
+    return [...new Set(stored.map(({ kind }) => kind))]
+  }
+
+  /**
+   * Resolves when the work that only this tab has, such as typed text, is in the outbox. If a part
+   * of the app's own takes longer, it resolves to what the action must wait for.
+   */
+  async handedOver(signal: AbortSignal): Promise<readonly string[]> {
+    const left = new Set(this.#withWork().filter(({ name }) => name === undefined))
+    await Promise.allSettled(
+      Array.from(left, async part => {
+        const handing = (async () => part.sent?.(signal))().finally(() => left.delete(part))
+        if (part.kind === 'document') return handing
+        const over = new AbortController()
+        await Promise.race([handing, pause(this.#surroundings, handOverMs, over.signal)]).finally(
+          () => over.abort()
+        )
+      })
+    )
+    return [...new Set(Array.from(left, ({ kind }) => awaited.inTab + kind))]
+  }
+
+  /** One of these kinds of which this tab has no part. */
+  notOpen(kinds: readonly string[]): string | undefined {
+    const isOfPart = (kind: string): boolean =>
+      Object.values(awaited).every(prefix => !kind.startsWith(prefix))
+    return kinds.filter(isOfPart).find(wanted => this.#parts().every(({ kind }) => kind !== wanted))
+  }
+
+  #withWork(): readonly DevicePart[] {
+    return this.#parts().filter(({ work }) => work.snapshot().unsent > 0)
+  }
+
+  #parts(): readonly DevicePart[] {
+    return this.#peer
+      .parts()
+      .snapshot()
+      .filter(part => part.sent !== undefined)
+  }
+}
+
+/**
+ * Offline, Ada founds a team and adds a report to it. If she has lost another team meanwhile, her
+ * next ticket lacks the new one until its founding is answered, and the report is refused for that
+ * moment (`teams/README.md`). So her "submit" waits for the foundings among these earlier actions.
+ */
+export function foundingsAmong(
+  earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]
+): readonly string[] {
+  return earlier
+    .filter(
+      ({ name, input }) =>
+        name === teamsActionName && Reflect.get(Object(input), 'type') === 'found'
+    )
+    .map(({ id }) => awaited.founding + id)
+}

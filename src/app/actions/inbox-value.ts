@@ -1,0 +1,114 @@
+/**
+ * The stored form of an inbox: a JSON list of actions and of stubs.
+ *
+ * When all actions of an inbox are answered and its device does not remove them, a back end replaces
+ * each by a *stub*, which has no input. A stub has its id in the field `answered`, so pages and back
+ * ends of 0.3.0 read past it. A page that knows stubs ends its list with a mark.
+ */
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import { actionsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
+import { backupDot } from '../../dynamo/core/versions/client-dots.ts'
+import { formatDot } from '../../dynamo/core/versions/dot.ts'
+import type { Codec } from '../../store/api/collections.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { removalMark } from '../../store/support/removal-keys.ts'
+import { actionOf, anyJson, elementsIn, inOrder, lifted, type StoredAction } from './stored.ts'
+
+type List = readonly StoredAction[]
+
+/** An inbox as a back end reads it. */
+export interface InboxValue {
+  /** As many actions and stubs as a device may keep. */
+  readonly actions: List
+  /** False if a changed page has written more than that. */
+  readonly isWhole: boolean
+  /** True if a page of 0.3.0 has written it. */
+  readonly isOfOldPage: boolean
+  /** When it was written. A sender can make that earlier than its server's clock, but not later. */
+  readonly writtenMs: number
+  readonly context: Context
+}
+
+const pageMark = { page: 1 }
+
+const codecEndingIn = (mark: object): Codec<List> => ({
+  encode: list => anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : each)), mark]),
+  decode: bytes => decoded(bytes).list
+})
+
+export const pageCodec: Codec<List> = codecEndingIn(pageMark)
+/**
+ * For a write that only takes actions out. Its record can still grow, and if a full server refused
+ * it, the admin's next removal would wait behind it.
+ */
+export const tidyingCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
+
+/** What a back end writes in place of these answered actions. */
+export function stubsOf(list: List): Uint8Array {
+  return anyJson.encode(list.map(stubOf))
+}
+
+/**
+ * Stubs give way to whatever the device has written at the same time, because that has all actions
+ * which the device still wants. Otherwise a refusal that Ada dismisses offline would come back.
+ */
+export function mergedInbox(lists: readonly List[]): List {
+  const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
+  // The lost actions come as a sibling of their own. They go last, to take the places of their stubs.
+  const [lost, others] = [ofPages.filter(isAllLost), ofPages.filter(list => !isAllLost(list))]
+  const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
+  // An older value may still have an action that has been tried again since.
+  const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
+  return merged.filter(({ id }) => !retried.has(id))
+}
+
+const isAllLost = (list: List): boolean =>
+  list.length > 0 && list.every(({ lost }) => lost !== undefined)
+
+export function inboxIn({ values, siblings, context }: RangeEntry, peerId: string): InboxValue {
+  // A device merges its siblings into one value, so more than a value can hold is no real inbox.
+  let bytes = 0
+  const read = siblings.flatMap(({ value, dot, requestId }) => {
+    if (value === undefined || (bytes += value.length) > valueBytesMax) return []
+    const { list, isMarked } = decoded(value)
+    const isFromBackup = (): boolean =>
+      dot === formatDot(backupDot(peerId as PeerId, requestId as RequestId))
+    const isRestored = list.some(({ held, waitsFor }) => held ?? waitsFor) && isFromBackup()
+    return { list: isRestored ? list.map(afterRestore) : list, isMarked }
+  })
+  const actions = mergedInbox(read.map(({ list }) => list))
+  return {
+    actions: actions.slice(0, actionsMax),
+    isWhole: read.length === values.length && actions.length <= actionsMax,
+    isOfOldPage: !read.some(({ isMarked }) => isMarked),
+    writtenMs: Math.max(0, ...siblings.map(({ wallTimeMs }) => Math.floor(wallTimeMs))),
+    context
+  }
+}
+
+/**
+ * A device's backup has the writes that its actions wait for, and an import merges those first. The
+ * device may be gone, and would then never lift a mark. But no backup has the files.
+ */
+function afterRestore(action: StoredAction): StoredAction {
+  const { held, waitsFor } = action
+  if (held?.length === 0) return lifted(action)
+  return waitsFor === undefined ? action : { ...action, held: waitsFor }
+}
+
+function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {
+  return { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
+}
+
+function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: boolean } {
+  const elements = elementsIn(bytes)
+  const isMarked = elements.at(-1)?.['page'] === pageMark.page
+  const list = elements.flatMap((element): StoredAction | readonly never[] => {
+    const { answered: id, order, name, retries } = element
+    if (id === undefined) return actionOf(element) ?? []
+    const action = actionOf({ id, order, name, retries })
+    return action === undefined ? [] : { ...action, stub: isMarked ? 'page' : 'back end' }
+  })
+  return { list, isMarked }
+}

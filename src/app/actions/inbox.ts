@@ -1,0 +1,171 @@
+/**
+ * A device's inbox: the one entry that has all its actions, in order. It is written like any other
+ * entry, so the outbox does the offline work.
+ */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
+import type { Codec, CodecCollection, LiveEntry } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import { actionsName, inboxGroupOf, inboxList } from '../../store/support/action-keys.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { until, type Live } from '../../store/support/live.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
+import { EarlierWork } from './earlier-work.ts'
+import { mergedInbox, pageCodec, tidyingCodec } from './inbox-value.ts'
+import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
+
+type List = readonly StoredAction[]
+
+/** An action on its way into the inbox. */
+export interface Addition {
+  readonly action: StoredAction
+  /** The id of a refused action whose place it takes. It is not added if that one has gone. */
+  readonly replaces: string | undefined
+}
+
+export class Inbox {
+  readonly key: Uint8Array
+  readonly live: Live<LiveEntry<List>>
+  readonly earlierWork: EarlierWork
+  readonly #entries: CodecCollection<List>
+  readonly #tidying: CodecCollection<List>
+  readonly #sender: string
+  readonly #sync: Live<SyncState>
+  readonly #signal: AbortSignal
+  /** The actions that share the next write, because each write has the whole entry. */
+  #next: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
+  #lastLook: Promise<unknown> = Promise.resolve()
+
+  constructor(peer: Peer, surroundings: Surroundings, sender: string, signal: AbortSignal) {
+    const group = inboxGroupOf(sender)
+    const open = (codec: Codec<List>): CodecCollection<List> =>
+      peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
+    this.#entries = open(pageCodec)
+    this.#tidying = open(tidyingCodec)
+    this.#sender = sender
+    this.key = keyBytes([inboxList(group), sender])
+    this.live = this.#entries.liveEntry(sender)
+    this.earlierWork = new EarlierWork(peer, surroundings)
+    this.#sync = peer.sync({ key: this.key })
+    this.#signal = signal
+  }
+
+  /** True if the server has all that this device has written, so no action waits here. */
+  get isSent(): boolean {
+    return this.#sync.snapshot() === 'on the server'
+  }
+
+  /** Resolves when the action is stored. */
+  async add(addition: Addition): Promise<void> {
+    this.#next ??= { additions: [], stored: this.#addNext(this.#lastLook) }
+    this.#next.additions.push(addition)
+    const ids = new Set((await this.#next.stored).map(({ id }) => id))
+    const { action, replaces } = addition
+    if (!ids.has(action.id) && (replaces === undefined || ids.has(replaces)))
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        `A device keeps at most ${actionsMax} actions with ${actionsBytesMax} bytes. Send this ` +
+          'one when others are answered, and dismiss those that were refused.'
+      )
+  }
+
+  async remove(ids: ReadonlySet<string>): Promise<void> {
+    const without = (list: List): List =>
+      list.some(({ id }) => ids.has(id)) ? list.filter(({ id }) => !ids.has(id)) : list
+    await this.#change([], without, this.#tidying)
+  }
+
+  /**
+   * Takes off the marks of a page of 0.4.0. The outbox then waits for what they stood for. Unsent
+   * marks stay while the device is offline, because a tab of 0.4.0 may be the one that sends them.
+   */
+  async lift(): Promise<void> {
+    const isConnected = (state: SyncState): boolean =>
+      state === 'saved here' || state === 'on the server'
+    await until(this.#sync, isConnected, this.#signal)
+    const held = this.#shown.filter(isHeld).map(awaiting)
+    await this.#change(held, list => (list.some(isHeld) ? list.map(awaiting) : list))
+  }
+
+  get #shown(): List {
+    return this.live.snapshot().value ?? []
+  }
+
+  async #addNext(before: Promise<unknown>): Promise<List> {
+    const additions: Addition[] = []
+    // The looks take turns, so that the actions are written in the order of their calls.
+    const look = before.then(async () => {
+      const next = this.#next?.additions ?? []
+      this.#next = undefined
+      const kinds = await this.earlierWork.handedOver(this.#signal)
+      for (const { action, replaces } of next) {
+        const waitsFor = [...(action.waitsFor ?? []), ...kinds]
+        additions.push({ action: kinds.length > 0 ? { ...action, waitsFor } : action, replaces })
+      }
+    })
+    this.#lastLook = look
+    await look
+    const added = additions.map(({ action }) => action)
+    let written: List = []
+    try {
+      await this.#change(added, list => (written = withActions(list, additions)))
+    } catch (error) {
+      if (!isStoreError(error) || error.code !== 'ERR_NOT_KNOWN_YET') throw error
+      // Offline, on a device that has never read its entry. Whatever that has becomes a sibling.
+      written = withActions(this.#shown, additions)
+      await this.#entries.put(this.#sender, null, written, optionsFor(written))
+    }
+    return written
+  }
+
+  /**
+   * `change` returns its list if there is nothing to write. The actions that the server has lose
+   * their `waitsFor`, or this write would wait for the files that were added since.
+   */
+  async #change(added: List, change: (list: List) => List, entries = this.#entries): Promise<void> {
+    const sent = new Set(this.isSent ? this.#shown.filter(waitsForParts).map(({ id }) => id) : [])
+    const unsent = [...this.#shown.filter(({ id }) => !sent.has(id)), ...added]
+    const write = (list: List = []): List | undefined => {
+      const changed = change(list)
+      if (changed === list) return undefined
+      return changed.map(action => (sent.has(action.id) ? withoutWait(action) : action))
+    }
+    await entries.update(this.#sender, write, optionsFor(unsent))
+  }
+}
+
+export const isHeld = ({ held }: StoredAction): boolean => held !== undefined
+const waitsForParts = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
+const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
+
+function awaiting(action: StoredAction): StoredAction {
+  const { held = [] } = action
+  return { ...lifted(action), ...(held.length > 0 && { waitsFor: held }) }
+}
+
+/** An upload can take an hour, so no call waits for the acknowledgement of a write behind it. */
+function optionsFor(list: List): { readonly until: 'saved here' } | undefined {
+  return list.some(waitsForParts) ? { until: 'saved here' } : undefined
+}
+
+/** Adds actions until one has no room. Those behind it may depend on it, so they stay out too. */
+function withActions(list: List, additions: readonly Addition[]): List {
+  const longer = [...list]
+  let isChanged = false
+  let bytes = anyJson.encode(list).length
+  for (const { action, replaces } of additions) {
+    const order = Math.max(action.order, (longer.at(-1)?.order ?? 0) + 1)
+    const at = replaces === undefined ? -1 : longer.findIndex(({ id }) => id === replaces)
+    // Another tab has tried it again, or dismissed it.
+    if (replaces !== undefined && at < 0) continue
+    const retries = replaces && [...(longer[at]?.retries ?? []), replaces].slice(-retriesMax)
+    const added = { ...action, ...(retries && { retries }) }
+    bytes += anyJson.encode(added).length - (at < 0 ? -1 : anyJson.encode(longer[at]).length)
+    if ((at < 0 && longer.length >= actionsMax) || bytes > actionsBytesMax) break
+    if (at >= 0) longer.splice(at, 1)
+    longer.push({ ...added, order })
+    isChanged = true
+  }
+  return isChanged ? longer : list
+}

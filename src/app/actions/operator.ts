@@ -1,0 +1,105 @@
+/**
+ * What an operator does with actions. Each call reads or writes a few keys, which the back ends
+ * follow, so it works from any peer that may write them.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { rangeLimitMax } from '../../dynamo/core/limits.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { GetOptions, GetResult, RangeOptions, WriteOptions } from '../../store/api/requests.ts'
+import { pausedBy, pauseKey, stuckList } from '../../store/support/action-keys.ts'
+import { kindOf } from '../../store/support/text.ts'
+import { anyJson } from './stored.ts'
+import type { ActionsOperator, StuckAction } from './types.ts'
+
+/** The calls that `operateActions` makes. A peer has them. */
+export interface OperatedPeer {
+  ring(): { readonly replicas: number }
+  get(
+    key: string | readonly [list: string, item: string],
+    options: GetOptions
+  ): Promise<Pick<GetResult, 'values' | 'context'>>
+  put(
+    key: string | readonly [list: string, item: string],
+    context: Context,
+    value: string,
+    options: WriteOptions
+  ): Promise<unknown>
+  delete(
+    key: string | readonly [list: string, item: string],
+    context: Context,
+    options: WriteOptions
+  ): Promise<unknown>
+  range(
+    list: string,
+    options: RangeOptions
+  ): Promise<{
+    readonly entries: readonly {
+      readonly itemText: string | undefined
+      readonly values: readonly Uint8Array[]
+    }[]
+  }>
+}
+
+type Key = Parameters<OperatedPeer['get']>[0]
+export type StuckNote = StuckAction
+export const orders = ['retry', 'abandon'] as const
+type Order = (typeof orders)[number]
+
+/** An order stands beside the note on its action. No name of an action has a slash. */
+export const orderItem = (action: string, order: Order): string => `${action}/${order}`
+
+/**
+ * Returns the calls that list stuck actions, end them, and pause the back ends. The peer needs the
+ * role `replica` or `operator`, and need not be a back end.
+ *
+ * @example const stuck = await operateActions(peer).stuck()
+ */
+export function operateActions(peer: OperatedPeer): ActionsOperator {
+  if (typeof (Object(peer) as Partial<OperatedPeer>).range !== 'function')
+    throw new StoreError('ERR_OPTIONS', `operateActions needs a peer, got ${kindOf(peer)}.`)
+  const count = (): number => Math.floor(peer.ring().replicas / 2) + 1
+  const get = (key: Key) => peer.get(key, { r: count(), sloppy: false })
+  const set = async (key: Key, text: string | undefined): Promise<void> => {
+    const [{ values, context }, options] = [await get(key), { w: count(), sloppy: false }]
+    if (text !== undefined) await peer.put(key, context, text, options)
+    else if (values.length > 0) await peer.delete(key, context, options)
+  }
+  const notes = async (): Promise<readonly (readonly [action: string, note: StuckNote])[]> => {
+    const options = { r: count(), sloppy: false, limit: rangeLimitMax }
+    return (await peer.range(stuckList, options)).entries.flatMap(({ itemText = '/', values }) =>
+      itemText.includes('/')
+        ? []
+        : values
+            .map(bytes => [itemText, anyJson.decode(bytes) as StuckNote] as const)
+            .toSorted((a, b) => b[1].attempts - a[1].attempts)
+            .slice(0, 1)
+    )
+  }
+  const give = async (order: Order, id: string, user: string | undefined): Promise<void> => {
+    if (typeof id !== 'string' || !['string', 'undefined'].includes(typeof user))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `${order} needs the id of a stuck action, and may have its user, each as a text.`
+      )
+    const meant = (await notes()).filter(
+      ([, note]) => note.id === id && (user ?? note.user) === note.user
+    )
+    if (meant.length === 0)
+      throw new StoreError(
+        'ERR_NOT_FOUND',
+        `No stuck action has the id ${JSON.stringify(id)}. It may have got its answer just now.`
+      )
+    // A changed page can choose the id of somebody else's action.
+    if (new Set(meant.map(([, note]) => note.user)).size > 1)
+      throw new StoreError('ERR_OPTIONS', 'Several users have an action of this id. Name the user.')
+    for (const [action] of meant) await set([stuckList, orderItem(action, order)], order)
+  }
+  return {
+    stuck: async () => (await notes()).map(([, note]) => note),
+    retry: (id, user) => give('retry', id, user),
+    abandon: (id, user) => give('abandon', id, user),
+    pause: () => set(pauseKey, pausedBy.operator),
+    resume: () => set(pauseKey, undefined),
+    isPaused: async () => (await get(pauseKey)).values.length > 0
+  }
+}

@@ -1,0 +1,308 @@
+/** The page's side: it adds actions to the device's inbox, shows their state, and tidies up. */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import { teamsActionName } from '../../store/support/action-keys.ts'
+import type { Foundings } from '../../store/support/awaited.ts'
+import { cell, until, type Live } from '../../store/support/live.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { isRemoval, removalMark } from '../../store/support/removal-keys.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { following } from '../runtime/work.ts'
+import { workOfActions } from './actions-part.ts'
+import { Answers } from './answers.ts'
+import { foundingsAmong } from './earlier-work.ts'
+import { Inbox, isHeld } from './inbox.ts'
+import {
+  anyJson,
+  isId,
+  lostReason,
+  nameLengthMax,
+  newId,
+  retryIdOf,
+  stuckNoteId,
+  unknownNoteId,
+  type StoredAction
+} from './stored.ts'
+import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
+
+/** The pause after an attempt to lift marks, or to remove actions, has failed. */
+const liftAgainMs = 1000
+/** Accepted actions of this size together may stay in the inbox until the last answer. */
+const lingeringBytesMax = 1024
+
+export class PageActions implements Actions {
+  readonly #surroundings: Surroundings
+  readonly #inbox: Inbox
+  readonly #answers: Answers
+  /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
+  readonly #sending = new Map<string, StoredAction>()
+  /** The actions that this tab has seen with their inputs, which their stubs lack. */
+  #whole: ReadonlyMap<string, StoredAction> = new Map()
+  /** Dismissed refusals, until they have left the inbox. */
+  readonly #dismissed = new Set<string>()
+  readonly #live = cell<ActionsState>({ waiting: [], refused: [], error: undefined })
+  readonly #isKnown = cell(false)
+  readonly #isSaving = cell(false)
+  readonly #sync: Live<SyncState>
+  readonly #signal: AbortSignal
+  #isLifting = false
+  #lastMs = 0
+  #isRemoving = false
+  #isUpdateDue = false
+
+  constructor(surroundings: Surroundings, peer: Peer, sender: string) {
+    this.#surroundings = surroundings
+    const { signal } = endingWith(peer)
+    this.#inbox = new Inbox(peer, surroundings, sender, signal)
+    this.#signal = signal
+    this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
+    const work = workOfActions({
+      peer,
+      inboxKey: this.#inbox.key,
+      state: this.#live,
+      isKnown: this.#isKnown,
+      isSaving: this.#isSaving,
+      retry: async ({ id, name, input }) => void (await this.#add(name, input, true, id)),
+      dismiss: id => this.dismiss(id)
+    })
+    const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
+    const founded: Foundings['founded'] = async (id, ended) => {
+      const { refusal } = await this.#answers.waitFor(id, ended)
+      if (refusal === undefined) await peer.renewTicket()
+    }
+    const part = { kind: 'action', name: sender, work, verify, founded }
+    peer.addPart(part)
+    const writes = peer.sync()
+    this.#sync = following([work, writes], () => {
+      const { state, unsent } = work.snapshot()
+      const isOwn = state === 'refused' || (unsent > 0 && writes.snapshot() === 'on the server')
+      return isOwn ? state : writes.snapshot()
+    })
+    // It follows without a subscriber too, or answered actions would fill the inbox.
+    this.#inbox.live.subscribe(this.#update)
+    peer.parts().subscribe(this.#update)
+  }
+
+  get #state(): ActionsState {
+    return this.#live.snapshot()
+  }
+
+  async send(name: string, input: unknown, options?: SendOptions): Promise<string> {
+    const reader = new OptionReader('send options', options, ['waitForFiles'])
+    const waitsForFiles = reader.boolean('waitForFiles', true)
+    reader.finish()
+    return this.#add(name, input, waitsForFiles, undefined)
+  }
+
+  async #add(
+    name: string,
+    input: unknown,
+    waitsForFiles: boolean,
+    replaces: string | undefined
+  ): Promise<string> {
+    if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
+      throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
+    this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
+    const drawn =
+      replaces === undefined
+        ? newId(this.#lastMs, this.#surroundings.randomBytes(8))
+        : retryIdOf(replaces)
+    const id = isRemoval(name, input) ? drawn.replace(/-.{6}/, removalMark) : drawn
+    if (this.#sending.has(id)) return id
+    const bytes = anyJson.encode([{ id, order: this.#lastMs, name, input }])
+    if (bytes.length > actionsBytesMax)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `An action may have ${actionsBytesMax} bytes. Store the large part, and send its key.`
+      )
+    const [action] = anyJson.decode(bytes) as [StoredAction]
+    this.#sending.set(id, action)
+    this.#isSaving.set(true)
+    this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
+    try {
+      // A founding that is still being stored would share its write with this action.
+      const stored = this.#state.waiting.filter(each => !this.#sending.has(each.id))
+      const kinds = [
+        ...(name === teamsActionName ? [] : foundingsAmong(stored)),
+        ...this.#inbox.earlierWork.kindsWithWork().filter(kind => waitsForFiles || kind !== 'file')
+      ]
+      const waitsFor = kinds.length > 0 && { waitsFor: kinds }
+      await this.#inbox.add({ action: { ...action, ...waitsFor }, replaces })
+      return id
+    } finally {
+      this.#sending.delete(id)
+      this.#updateSoon()
+    }
+  }
+
+  async answer(id: string, options?: Parameters<Actions['answer']>[1]): Promise<ActionAnswer> {
+    const reader = new OptionReader('answer', options, ['signal'])
+    const signal = reader.signal('signal')
+    if (!isId(id)) reader.problem('ERR_OPTIONS', 'the id must be one that send has resolved to')
+    reader.finish()
+    return this.#answers.waitFor(id, signal)
+  }
+
+  live(): Live<ActionsState> {
+    return this.#live
+  }
+
+  sync(): Live<SyncState> {
+    return this.#sync
+  }
+
+  async dismiss(id: string): Promise<void> {
+    if (!this.#state.refused.some(action => action.id === id)) return
+    this.#dismissed.add(id)
+    this.#update()
+    try {
+      await this.#inbox.remove(new Set([id]))
+    } finally {
+      this.#dismissed.delete(id)
+      this.#update()
+    }
+  }
+
+  /** A thousand sends of one task end together, and need one update. */
+  #updateSoon(): void {
+    if (this.#isUpdateDue) return
+    this.#isUpdateDue = true
+    queueMicrotask(this.#update)
+  }
+
+  readonly #update = (): void => {
+    this.#isUpdateDue = false
+    const { value: stored = [], isKnown, error } = this.#inbox.live.snapshot()
+    const ids = new Set(stored.map(({ id }) => id))
+    const unstored = [...this.#sending.values()].filter(({ id }) => !ids.has(id))
+    this.#answers.follow([...stored, ...unstored])
+    const all = [...stored.flatMap(action => this.#withInput(action) ?? []), ...unstored]
+    this.#whole = new Map(all.map(action => [action.id, action]))
+    const waiting = all.filter(({ id }) => this.#answers.shown(id) === undefined)
+    const refused = all.flatMap(action => {
+      const refusal = this.#answers.shown(action.id)?.refusal
+      return refusal === undefined || this.#dismissed.has(action.id)
+        ? []
+        : { ...action, ...refusal, ...(refusal.reason === lostReason && { isLost: true }) }
+    })
+    const holdUp = this.#holdUpBy(waiting[0]) ?? this.#errorIfNotOpen(waiting[0])
+    this.#show({
+      waiting,
+      refused,
+      stuck: holdUp?.code === 'ERR_ACTION_STUCK' ? waiting[0] : undefined,
+      error: unlessOffline(error ?? this.#answers.error) ?? holdUp
+    })
+    this.#isSaving.set(this.#sending.size > 0)
+    this.#isKnown.set(isKnown || error !== undefined)
+    this.#removeAccepted(stored)
+    if (!this.#isLifting && stored.some(isHeld)) void this.#liftMarks()
+  }
+
+  /** A stub whose input this tab does not know is on no screen, and only waits to be removed. */
+  #withInput(action: StoredAction): StoredAction | undefined {
+    const { stub, ...rest } = action
+    if (stub === undefined)
+      return action.lost === undefined ? action : { ...action, name: action.lost }
+    const moved = this.#answers.shown(action.id)?.moved
+    return this.#whole.get(action.id) ?? (moved && { ...rest, input: moved.input })
+  }
+
+  /** A page of 0.4.0 may have left actions that wait for a second write. */
+  async #liftMarks(): Promise<void> {
+    const hasMarks = (): boolean => this.#inbox.live.snapshot().value?.some(isHeld) === true
+    this.#isLifting = true
+    while (hasMarks() && !this.#signal.aborted) {
+      // The state has the inbox's errors, and an action that stays held has lost nothing.
+      await this.#inbox.lift().catch(() => undefined)
+      if (hasMarks()) await pause(this.#surroundings, liftAgainMs, this.#signal)
+    }
+    this.#isLifting = false
+  }
+
+  /** Actions run in order, so only the first can hold the others up. */
+  #holdUpBy(first: StoredAction | undefined): StoreError | undefined {
+    if (first === undefined) return undefined
+    const { id } = first
+    const isUnknown = this.#answers.hasNote(id, unknownNoteId)
+    if (!isUnknown && !this.#answers.hasNote(id, stuckNoteId)) return undefined
+    const [code, { error }] = [
+      isUnknown ? 'ERR_NOT_FOUND' : 'ERR_ACTION_STUCK',
+      this.#state
+    ] as const
+    if (error?.details['id'] === id && error.code === code) return error
+    const name = JSON.stringify(first.name)
+    const message = isUnknown
+      ? `A back end does not know the action ${name}. Unless a newer one starts, it is refused in ` +
+        'a few minutes. Later actions wait until then.'
+      : `The action ${name} keeps failing at the server. Later actions wait until it succeeds, or ` +
+        'an operator abandons it.'
+    return new StoreError(code, message, { details: { id } })
+  }
+
+  /** After a reload, an app may open its files only on the screen that adds them. */
+  #errorIfNotOpen(first: StoredAction | undefined): StoreError | undefined {
+    const kind = this.#inbox.earlierWork.notOpen(first?.waitsFor ?? [])
+    if (first === undefined || kind === undefined || this.#inbox.isSent) return undefined
+    const [{ id, name }, { error }] = [first, this.#state]
+    if (error?.details['id'] === id && error.code === 'ERR_USAGE') return error
+    const message =
+      `The action ${JSON.stringify(name)} waits for an earlier ${kind}, and this page has not ` +
+      `opened its ${kind}s. Open them with the option peer.`
+    return new StoreError('ERR_USAGE', message, { details: { id } })
+  }
+
+  #show(state: ActionsState): void {
+    const old = this.#state
+    const kept = <List extends readonly { id: string }[]>(was: List, is: List): List =>
+      was.length === is.length && was.every(({ id }, at) => id === is[at]?.id) ? was : is
+    const [waiting, refused] = [kept(old.waiting, state.waiting), kept(old.refused, state.refused)]
+    const stuck = state.stuck?.id === old.stuck?.id ? old.stuck : state.stuck
+    const isSame = waiting === old.waiting && refused === old.refused && stuck === old.stuck
+    if (isSame && state.error === old.error) return
+    this.#live.set({ waiting, refused, ...(stuck && { stuck }), error: state.error })
+  }
+
+  /**
+   * Each write has the whole entry. Removing each of 500 actions at its answer would upload a
+   * hundred times as much as waiting until the accepted ones outnumber those that wait. And a few
+   * small actions are worth no write of their own while the next answer is on its way.
+   */
+  #isWorthRemoving(accepted: readonly StoredAction[]): boolean {
+    const { waiting, error } = this.#state
+    if (accepted.length < waiting.length) return false
+    const next = this.#whole.get(waiting[0]?.id ?? '')
+    const isNextOnItsWay = next !== undefined && next.waitsFor === undefined && error === undefined
+    return !isNextOnItsWay || anyJson.encode(accepted).length > lingeringBytesMax
+  }
+
+  #removeAccepted(stored: readonly StoredAction[]): void {
+    const accepted = stored.filter(({ id }) => {
+      const answer = this.#answers.shown(id)
+      return answer !== undefined && answer.refusal === undefined
+    })
+    if (this.#isRemoving || accepted.length === 0) return
+    if (stored.length < actionsMax && !this.#isWorthRemoving(accepted)) return
+    this.#isRemoving = true
+    this.#inbox.remove(new Set(accepted.map(({ id }) => id))).then(
+      () => {
+        this.#isRemoving = false
+        if (this.#inbox.live.snapshot().value !== stored) this.#update()
+      },
+      // They do no harm in the inbox, and the next answer brings another attempt. So does the write
+      // that is taken back, which a full server would refuse again at once.
+      async (error: unknown) => {
+        if (isStoreError(error) && error.code === 'ERR_QUOTA')
+          await pause(this.#surroundings, liftAgainMs, this.#signal)
+        this.#isRemoving = false
+      }
+    )
+  }
+}
+
+/** A device that has never been online has no actions but those that it shows. */
+function unlessOffline(error: unknown): StoreError | undefined {
+  return isStoreError(error) && error.code !== 'ERR_NOT_KNOWN_YET' ? error : undefined
+}

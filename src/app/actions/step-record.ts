@@ -1,0 +1,238 @@
+/**
+ * The record of a step: its result, in a form from which a later run gets the same value.
+ *
+ * A result that is JSON is stored as `result`. Any other is stored as `exact`, and `result` then has
+ * what `JSON.stringify` makes of it, which is all that a back end of 0.4.0 reads.
+ *
+ * Some things cannot be stored, such as the methods of a mailer's response. Most apps never look at
+ * them, so a later run gets a *stand-in* there, and fails only if it uses that.
+ */
+import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { stepBytesMax } from '../../dynamo/core/limits.ts'
+import { utf8Bytes } from '../../store/support/text.ts'
+
+type Fields = readonly (readonly [name: string, value: Exact])[]
+/** The fields of an object, the names of its other members, and what its `toJSON` has returned. */
+type Members = readonly [fields: Fields, lost: readonly string[], json?: Exact]
+type Exact =
+  | string
+  | number
+  | boolean
+  | null
+  | readonly ['undefined' | 'lost' | 'lost bytes']
+  | readonly ['number' | 'bigint' | 'Date' | 'URL' | BytesKind, string]
+  | readonly ['Set', readonly Exact[]]
+  | readonly ['Map', readonly (readonly [Exact, Exact])[]]
+  | readonly ['array', readonly Exact[], Members]
+  | readonly ['object' | 'bare object' | 'instance', Members]
+type BytesKind = 'Buffer' | 'Uint8Array' | 'ArrayBuffer'
+
+export interface StepRecord {
+  readonly text: string
+  /** How much of the result a later run can get from `text`. */
+  readonly has: 'all' | 'a part' | 'nothing'
+}
+
+/** `exact` is longer than the JSON of the same value, and both must fit into one stored value. */
+const exactBytesMax = 2 * stepBytesMax
+
+export function recordOf(result: unknown): StepRecord {
+  let json: string | undefined
+  try {
+    const writer = new ExactWriter()
+    const exact = JSON.stringify(writer.write(result))
+    const text = JSON.stringify(result, (_name, value: unknown) =>
+      typeof value === 'bigint' ? String(value) : value
+    ) as string | undefined
+    if (text !== undefined && utf8Bytes(text) <= stepBytesMax) json = `"result":${text}`
+    if (result === undefined || (writer.isJson && json !== undefined))
+      return { text: `{${json ?? ''}}`, has: 'all' }
+    if (!writer.isJson && utf8Bytes(exact) <= exactBytesMax)
+      return { text: withExact(json, exact), has: writer.isWhole ? 'all' : 'a part' }
+  } catch {
+    // The effect has happened, so a result that cannot be stored must not fail the step.
+  }
+  return { text: withExact(json, JSON.stringify(['lost'] satisfies Exact)), has: 'nothing' }
+}
+
+function withExact(json: string | undefined, exact: string): string {
+  return `{${json === undefined ? '' : `${json},`}"exact":${exact}}`
+}
+
+/** `fail` is called when the run needs what the record lacks. */
+export function resultOf(text: string, fail: () => never): unknown {
+  const { result, exact } = JSON.parse(text) as { result?: unknown; exact?: Exact }
+  return exact === undefined ? result : read(exact, fail)
+}
+
+class ExactWriter {
+  isJson = true
+  isWhole = true
+  readonly #path = new Set<object>()
+  /** Each value takes at least one byte, so a huge result is given up early. */
+  #bytesLeft = exactBytesMax
+
+  write(value: unknown): Exact {
+    this.#spend(1)
+    if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
+    if (typeof value === 'number' && Number.isFinite(value) && !Object.is(value, -0)) return value
+    if (typeof value === 'object') {
+      // A response with its socket has a cycle, and secrets that belong in no record.
+      if (this.#path.has(value)) throw new TypeError('The result has a cycle.')
+      if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) this.#spend(value.byteLength)
+      this.#path.add(value)
+      const exact = this.#builtIn(value) ?? this.#object(value)
+      this.#path.delete(value)
+      this.isJson &&= exact[0] === 'array' || exact[0] === 'object'
+      return exact
+    }
+    this.isJson = false
+    if (value === undefined) return ['undefined']
+    if (typeof value === 'bigint') return ['bigint', String(value)]
+    if (typeof value === 'number') return ['number', value === 0 ? '-0' : String(value)]
+    this.isWhole = false
+    return ['lost']
+  }
+
+  #spend(bytes: number): void {
+    if ((this.#bytesLeft -= bytes) < 0) throw new RangeError('The result is too large.')
+  }
+
+  /** Classes are told by their names, because a test runner may have globals of its own. */
+  #builtIn(value: object): Extract<Exact, object> | undefined {
+    const prototype = Object.getPrototypeOf(value) as { constructor?: { name: string } } | null
+    const kind = prototype?.constructor?.name
+    if (kind === 'Date') return [kind, String((value as Date).getTime())]
+    if (kind === 'URL') return [kind, (value as URL).href]
+    if (kind === 'Set') return [kind, [...(value as Set<unknown>)].map(each => this.write(each))]
+    if (kind === 'Map')
+      return [
+        kind,
+        [...(value as Map<unknown, unknown>)].map(([a, b]) => [this.write(a), this.write(b)])
+      ]
+    if (kind !== 'Buffer' && kind !== 'Uint8Array' && kind !== 'ArrayBuffer') return undefined
+    const bytes =
+      kind === 'ArrayBuffer' ? new Uint8Array(value as ArrayBuffer) : (value as Uint8Array)
+    return [kind, toBase64Url(bytes)]
+  }
+
+  #object(value: object): Extract<Exact, object> {
+    const prototype = Object.getPrototypeOf(value) as object | null
+    if (Array.isArray(value)) {
+      const items = Array.from(value as readonly unknown[], each => this.write(each))
+      const members = this.#members(value, name => name !== 'length' && !/^\d+$/.test(name))
+      this.isJson &&= members[0].length === 0
+      return ['array', items, members]
+    }
+    const members = this.#members(value, () => true)
+    if (prototype === null) return ['bare object', members]
+    if (Object.getPrototypeOf(prototype) === null) return ['object', members]
+    this.isWhole = false
+    return ['instance', members]
+  }
+
+  /** A row of a database's library keeps its fields elsewhere, and its `toJSON` tells their names. */
+  #members(value: object, isMember: (name: string) => boolean): Members {
+    const source = value as Readonly<Record<string, unknown>>
+    const json =
+      typeof source['toJSON'] === 'function'
+        ? [JSON.parse(JSON.stringify(value) ?? 'null') as unknown]
+        : []
+    const shown = json.length === 0 ? value : json[0]
+    const names = new Set(
+      Object.keys(typeof shown === 'object' ? (shown ?? {}) : {}).filter(
+        name => isMember(name) && name in value
+      )
+    )
+    const lost = new Set<string>()
+    for (
+      let holder = value;
+      !isRoot(holder, value);
+      holder = Object.getPrototypeOf(holder) as object
+    )
+      for (const name of Object.getOwnPropertyNames(holder))
+        if (isMember(name) && !names.has(name)) lost.add(name)
+    // An id of MongoDB, or a decimal, has the same text in a template as in JSON.
+    if (typeof shown === 'string') {
+      const { toString } = value as { toString?: () => unknown }
+      if (toString?.call(value) === shown) lost.delete('toString')
+      else lost.add('toString')
+    }
+    if (lost.size + json.length > 0) this.isJson = this.isWhole = false
+    const fields = [...names].map(name => [name, this.write(source[name])] as const)
+    return json.length === 0 ? [fields, [...lost]] : [fields, [...lost], this.write(json[0])]
+  }
+}
+
+/** True where the prototypes of `value` reach those of every object or array. */
+function isRoot(holder: object | null, value: object): boolean {
+  if (holder === value) return false
+  return holder === null || Array.isArray(holder) || Object.getPrototypeOf(holder) === null
+}
+
+function read(exact: Exact, fail: () => never): unknown {
+  if (exact === null || typeof exact !== 'object') return exact
+  const each = (part: Exact): unknown => read(part, fail)
+  switch (exact[0]) {
+    case 'undefined':
+      return undefined
+    case 'number':
+      return Number(exact[1])
+    case 'bigint':
+      return BigInt(exact[1])
+    case 'Date':
+      return new Date(Number(exact[1]))
+    case 'URL':
+      return new URL(exact[1])
+    case 'Uint8Array':
+    case 'ArrayBuffer':
+    case 'Buffer':
+      return bytesOf(exact[0], exact[1]) ?? fail()
+    case 'Set':
+      return new Set(exact[1].map(each))
+    case 'Map':
+      return new Map(exact[1].map(([key, value]) => [each(key), each(value)]))
+    case 'array':
+      return withMembers(exact[1].map(each), exact[2], fail)
+    case 'object':
+      return withMembers({}, exact[1], fail)
+    case 'bare object':
+      return withMembers(Object.create(null) as object, exact[1], fail)
+    case 'instance':
+      // Its class is unknown, so `instanceof` has no true answer.
+      return withMembers(
+        Object.create(new Proxy({}, { getPrototypeOf: fail })) as object,
+        exact[1],
+        fail
+      )
+    // Only 0.5.0 has written the first.
+    case 'lost bytes':
+    case 'lost':
+      return standIn(fail)
+  }
+}
+
+function bytesOf(kind: BytesKind, text: string): unknown {
+  const bytes = fromBase64Url(text)?.slice()
+  if (bytes === undefined || kind === 'Uint8Array') return bytes
+  const { Buffer: buffers } = globalThis as { Buffer?: { from(bytes: Uint8Array): unknown } }
+  return kind === 'ArrayBuffer' ? bytes.buffer : buffers?.from(bytes)
+}
+
+function withMembers(target: object, [fields, lost, json]: Members, fail: () => never): object {
+  const open = { configurable: true, writable: true }
+  if (typeof json === 'string')
+    Object.defineProperty(target, 'toString', { ...open, value: () => json })
+  for (const name of lost) Object.defineProperty(target, name, { configurable: true, get: fail })
+  for (const [name, value] of fields)
+    Object.defineProperty(target, name, { ...open, enumerable: true, value: read(value, fail) })
+  if (json !== undefined)
+    Object.defineProperty(target, 'toJSON', { ...open, value: () => read(json, fail) })
+  return target
+}
+
+/** Anything that is done with it fails, except `await`, which looks for `then`. */
+function standIn(fail: () => never): object {
+  const traps = Object.fromEntries(Object.getOwnPropertyNames(Reflect).map(trap => [trap, fail]))
+  return new Proxy({}, { ...traps, get: (_target, name) => (name === 'then' ? undefined : fail()) })
+}

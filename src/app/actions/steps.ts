@@ -1,0 +1,163 @@
+/** The steps of one run of `apply`, and the records of those that have ended. */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { Counts } from '../../dynamo/core/containers/counts.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
+import { stepKey } from '../../store/support/action-keys.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { BegunCalls } from './begun-calls.ts'
+import type { Applying } from './definition.ts'
+import { jobStarts, type StartingJobs } from './job-starts.ts'
+import { KeptResult } from './kept-result.ts'
+import { recordOf, resultOf } from './step-record.ts'
+import type { StoredAnswer } from './stored.ts'
+
+interface EndedStep {
+  readonly record: string
+  readonly result: unknown
+}
+
+export interface StepsOptions {
+  /** Names the action in the ids of its steps, and in the keys of their records. */
+  readonly action: string
+  readonly isRepeated: boolean
+  readonly expiresAt: number
+  /** The results of ended steps whose records an earlier run here could not write, by key. */
+  readonly unrecorded: Map<string, string>
+  /** The results that their records do not have whole, by key. They serve later runs here. */
+  readonly results: Map<string, KeptResult>
+  readonly report: (error: unknown) => void
+}
+
+const changedEntriesMax = 64
+
+export class Steps {
+  readonly begun = new BegunCalls()
+  readonly #parts: ProposerParts
+  readonly #options: StepsOptions
+  /** How often this run has updated each entry. */
+  readonly #updates = new Map<string, number>()
+  readonly #names = new Set<string>()
+  readonly #starts = new Counts<string>()
+
+  constructor(parts: ProposerParts, options: StepsOptions) {
+    this.#parts = parts
+    this.#options = options
+  }
+
+  /** The entries that the run has updated. */
+  get changed(): StoredAnswer['changed'] {
+    return [...this.#updates.keys()]
+      .slice(0, changedEntriesMax)
+      .map(entry => JSON.parse(entry) as [string, string])
+  }
+
+  readonly once: Applying['once'] = name => this.#optionsOf(name)
+
+  /**
+   * An entry recognises a repeated update by its request id, so a first run needs no record. But an
+   * action may fail for hours, and the entry then forgets. And an update that changes nothing leaves
+   * no request id, so a later run would make it to what others have written since.
+   */
+  readonly update: Applying['update'] = (collection, id, change) => {
+    const entry = JSON.stringify([collection.list, id])
+    const count = (this.#updates.get(entry) ?? 0) + 1
+    this.#updates.set(entry, count)
+    const step = this.#optionsOf(entry, count)
+    const options = { ...majorityOf(this.#parts.peer).read, ...step }
+    const write = (): Promise<unknown> => collection.update(id, change, options)
+    const recorded = (work: () => unknown): Promise<unknown> =>
+      this.#recorded(entry, step.requestId, async () => void (await work()))
+    return this.begun.add(async () => {
+      if (this.#options.isRepeated) await recorded(write)
+      else if ((await write()) === undefined) await recorded(() => undefined)
+    })
+  }
+
+  readonly step: Applying['step'] = (name, work) =>
+    this.begun.add(async () => {
+      if (typeof name !== 'string' || typeof work !== 'function')
+        throw new StoreError('ERR_OPTIONS', 'step needs a name and a function.')
+      // Their order would not tell two steps apart, because branches end in another order next time.
+      if (this.#names.has(name))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          `This action has two steps named ${JSON.stringify(name)}. In a loop, put the id of the item into the name.`
+        )
+      this.#names.add(name)
+      // It has the key of `once`, so an app can move to steps while actions are half done.
+      const { requestId } = this.once(name)
+      return (await this.#recorded(name, requestId, () => work({ requestId }))) as never
+    })
+
+  /** The input tells two starts apart, and not their order, which may differ in the next run. */
+  readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
+    this.begun.add(async () => {
+      const start = jobStarts.get(this.#parts.peer)
+      if (start === undefined)
+        throw new StoreError(
+          'ERR_USAGE',
+          'startJob needs startServer or testApp, with the option jobs.'
+        )
+      await start(name, input, options, content => {
+        this.#starts.add(content, 1)
+        return this.#optionsOf('job', content, this.#starts.get(content)).requestId
+      })
+    })
+
+  #optionsOf(...step: readonly unknown[]): ReturnType<Applying['once']> {
+    const text = JSON.stringify([this.#options.action, ...step])
+    const requestId = toHex(sha256(utf8(text))).slice(0, 32)
+    return { ...majorityOf(this.#parts.peer).write, requestId }
+  }
+
+  async #recorded(name: string, requestId: string, work: () => unknown): Promise<unknown> {
+    const { peer, signal } = this.#parts
+    const { action, expiresAt, unrecorded, results } = this.#options
+    const [key, { read, write }] = [stepKey(action, requestId), majorityOf(peer)]
+    const { values, siblings, context } = await peer.get(key, { ...read, signal })
+    const stored = values[0] && textOf(values[0])
+    const earlier = stored ?? unrecorded.get(key)
+    const ended = earlier === undefined ? this.#ended(name, key, await work()) : undefined
+    const record = earlier ?? (ended as EndedStep).record
+    // The record of an action that keeps failing is renewed, like its decision.
+    const renewAtMs = expiresAt - actionRecordMsMax / 2
+    if (stored === undefined || siblings.every(each => (each.expiresAt ?? 0) < renewAtMs)) {
+      unrecorded.set(key, record)
+      await peer.put(key, context, record, { ...write, expiresAt, signal })
+    }
+    unrecorded.delete(key)
+    if (ended !== undefined) return ended.result
+    const kept = results.get(key)
+    return kept?.isTrueFor(record) ? kept.result : resultOf(record, () => this.#lacks(name))
+  }
+
+  #ended(name: string, key: string, result: unknown): EndedStep {
+    const { text: record, has } = recordOf(result)
+    if (has !== 'all') this.#options.results.set(key, new KeptResult(result, record))
+    if (has === 'nothing')
+      this.#options.report(
+        new StoreError(
+          'ERR_VALUE_NOT_SERIALIZABLE',
+          `The result of the step ${JSON.stringify(name)} has a cycle or over ${stepBytesMax} ` +
+            'bytes, so it is not recorded. This run goes on with it, but after a crash a run that ' +
+            'uses it fails. Return only what later lines need.'
+        )
+      )
+    return { record, result }
+  }
+
+  /** The run fails also if the app catches the error, because it would go on without the result. */
+  #lacks(name: string): never {
+    const error = new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      `The step ${JSON.stringify(name)} has ended in an earlier run, and its record lacks what this ` +
+        'run uses of its result. Let the step return small, plain data, and give it a new name if ' +
+        'it may run again. Or abandon the action.'
+    )
+    void this.begun.add(() => Promise.reject(error))
+    throw error
+  }
+}

@@ -1,0 +1,194 @@
+/** The stored forms of actions, of decisions and of answers. All are JSON. */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { md5 } from '../../dynamo/core/bytes/hash.ts'
+import { actionsBytesMax } from '../../dynamo/core/limits.ts'
+import type { Codec } from '../../store/api/collections.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { utf8 } from '../../store/support/text.ts'
+import type { RefusalCode } from './types.ts'
+
+export interface StoredAction {
+  /** The time of sending, and random digits. */
+  readonly id: string
+  /** Its place among the device's actions. The time would not do, because a clock can go back. */
+  readonly order: number
+  readonly name: string
+  readonly input: unknown
+  /**
+   * The kinds of parts, such as `'file'`, whose earlier work it waits for. The outbox sends no value
+   * before that is through (`store/sync/outbox/waiting-actions.ts`), so back ends need not know the field.
+   */
+  readonly waitsFor?: readonly string[]
+  /**
+   * Back ends leave such an action alone. A page of 0.4.0 sends it before its earlier writes and the
+   * work of these kinds, and takes the mark off with a second write.
+   */
+  readonly held?: readonly string[]
+  /**
+   * The ids of the refused actions that this one tries again, the latest last. A restore can take
+   * their refusals away, and then only one of them all may be accepted (`deciding.ts`).
+   */
+  readonly retries?: readonly string[]
+  /**
+   * The name of an action whose answer a restore has taken (`store/sync/outbox/kept-actions.ts`). Its `name`
+   * is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
+   */
+  readonly lost?: string
+  /**
+   * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). It says who has
+   * written the value that the stub is from.
+   */
+  readonly stub?: 'back end' | 'page'
+}
+
+export interface Refused {
+  readonly refusal: { readonly code: RefusalCode; readonly reason: string }
+}
+
+export interface Accepted {
+  readonly refusal?: undefined
+  /** A changed page can give a running action another name, so the decision has its own. */
+  readonly name: string
+  readonly plan?: unknown
+  readonly claims: readonly string[]
+  readonly releases: readonly (readonly [claim: string, holder: string])[]
+  /** The back end that may call `apply`. A back end of 0.3.0 names none, and ignores it. */
+  readonly runner?: Runner
+  /** Is set once an operator has given the action up. */
+  readonly isAbandoned?: true
+  /**
+   * A changed page can send an id again when its records have expired. The entries that remember its
+   * first steps must not skip the new ones, so an action that is far from its date gets other ids
+   * for its steps. Its name then stands here, so that a back end of 0.3.0 leaves it alone.
+   */
+  readonly salted?: { readonly name: string; readonly salt: string }
+}
+
+export interface Runner {
+  /** The id of the back end in its room. */
+  readonly id: string
+  /** Counts the attempts of all back ends, from 1. */
+  readonly attempt: number
+}
+
+export type Decision = Refused | Accepted
+
+export interface StoredAnswer {
+  readonly refusal?: Refused['refusal'] | undefined
+  /** The entries that the steps have updated. */
+  readonly changed: readonly (readonly [list: string, id: string])[]
+  /** The input of a refused action, once it has left the inbox. */
+  readonly moved?: { readonly input: unknown } | undefined
+}
+
+export const anyJson: Codec<unknown> = json<unknown>()
+export const nameLengthMax = 100
+export const retriesMax = 8
+/** A code of its own would break the apps that switch over all codes, so pages know it by its text. */
+export const lostReason =
+  'The server was restored from a backup, and has lost this request. It may be partly done.'
+const reasonLengthMax = 1000
+const timeDigits = 9
+
+export function newId(timeMs: number, random: Uint8Array): string {
+  const time = Math.max(Math.floor(timeMs), 0).toString(36)
+  return `${time.padStart(timeDigits, '0')}-${toHex(random)}`
+}
+
+/** The id of the action that tries this one again. Two tabs that both do so make one action. */
+export function retryIdOf(id: string): string {
+  return newId(sentAtMs(id), md5(utf8(id)).subarray(0, 8))
+}
+
+export function isId(id: unknown): id is string {
+  return typeof id === 'string' && /^[\da-z]{9}-[\da-f]{16}$/.test(id)
+}
+
+/**
+ * The id of the note, among the answers, which says that a back end does not know an action's name.
+ * It sorts just behind the action's own id, so the page's watch of the answers brings it.
+ */
+export const unknownNoteId = (id: string): string => `${id}:unknown`
+
+/** The same for the note which says that an action keeps failing. */
+export const stuckNoteId = (id: string): string => `${id}:stuck`
+
+export function sentAtMs(id: string): number {
+  return Number.parseInt(id.slice(0, timeDigits), 36)
+}
+
+export function refused(code: RefusalCode, reason: string): Refused {
+  return { refusal: { code, reason: reason.slice(0, reasonLengthMax) } }
+}
+
+/** The actions of several lists, each once, in the order in which they run. */
+export function inOrder(lists: readonly (readonly StoredAction[])[]): readonly StoredAction[] {
+  const sorted = lists.flat().toSorted((a, b) => a.order - b.order || (a.id < b.id ? -1 : 1))
+  const byId = new Map<string, StoredAction>()
+  // A mark that was lifted stays lifted.
+  for (const action of sorted)
+    if (action.held === undefined || !byId.has(action.id)) byId.set(action.id, action)
+  return [...byId.values()]
+}
+
+/** The action without its mark `held`. */
+export function lifted({ held: _held, ...action }: StoredAction): StoredAction {
+  return action
+}
+
+/** The actions that may run now. Those behind a held action keep their order. */
+export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAction[] {
+  const at = actions.findIndex(({ held }) => held !== undefined)
+  return at < 0 ? actions : actions.slice(0, at)
+}
+
+/**
+ * The actions in a stored list. A changed page may have written any bytes, so whatever has no id to
+ * answer to is left out.
+ */
+export function actionsIn(bytes: Uint8Array): readonly StoredAction[] {
+  return elementsIn(bytes).flatMap(element => actionOf(element) ?? [])
+}
+
+export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, unknown>>[] {
+  try {
+    const list = anyJson.decode(bytes)
+    return Array.isArray(list) ? list.map(each => Object(each) as Record<string, unknown>) : []
+  } catch {
+    return []
+  }
+}
+
+export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
+  const { id, order, name, input, waitsFor, held, retries, lost } = element
+  if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
+    return undefined
+  const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
+  const [awaited, kinds] = [waitsFor, held].map(
+    list => Array.isArray(list) && list.filter(kind => typeof kind === 'string')
+  )
+  const ids = Array.isArray(retries) && retries.slice(-retriesMax).filter(isId)
+  return {
+    id,
+    order,
+    name: shortName,
+    input,
+    ...(awaited && { waitsFor: awaited }),
+    ...(kinds && { held: kinds }),
+    ...(ids && { retries: ids }),
+    ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) })
+  }
+}
+
+/**
+ * The size of an action, or `undefined` if `send` would not have taken it. JSON text can have an
+ * input that is too deep to be stored again, or a number such as `1e999`.
+ */
+export function bytesOf(action: StoredAction): number | undefined {
+  try {
+    const { length } = anyJson.encode([action])
+    return length <= actionsBytesMax ? length : undefined
+  } catch {
+    return undefined
+  }
+}

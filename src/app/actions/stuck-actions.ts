@@ -1,0 +1,127 @@
+/**
+ * The actions that keep failing, as a back end knows them. It lists them for the operator
+ * (`operator.ts`), tells their pages, and follows the operator's orders.
+ */
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { answersList, jobSenderPrefix, stuckList } from '../../store/support/action-keys.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { orderItem, orders, type StuckNote } from './operator.ts'
+import { readAnswers } from './read-answers.ts'
+import { anyJson, stuckNoteId, type StoredAnswer } from './stored.ts'
+
+/** What a note says of a failed attempt. */
+interface FailedRun {
+  /** `sender:id` */
+  readonly name: string
+  readonly sender: { readonly name: string; readonly peerId: string }
+  readonly subject: Pick<StuckNote, 'id' | 'name' | 'user' | 'kind'>
+  readonly attempts: number
+}
+
+/** That takes about five seconds, and is one more than a `decide` gets before it is refused. */
+export const stuckAfterAttempts = 6
+const errorLengthMax = 1000
+
+export class StuckActions {
+  readonly #parts: ProposerParts
+  /** The items of the list: the notes on actions, and the orders. */
+  readonly #items = new Set<string>()
+
+  readonly #isJobOver: ((name: string) => Promise<boolean>) | undefined
+
+  /** Background jobs and hooks are in the same list. They have no page, and get no answer. */
+  constructor(parts: ProposerParts, isJobOver?: (name: string) => Promise<boolean>) {
+    this.#isJobOver = isJobOver
+    this.#parts = parts
+  }
+
+  get count(): number {
+    return [...this.#items].filter(item => !item.includes('/')).length
+  }
+
+  /** `action` is `sender:id`, here and below. */
+  has(action: string): boolean {
+    return this.#items.has(action)
+  }
+
+  isAbandoned(action: string): boolean {
+    return this.#items.has(orderItem(action, 'abandon'))
+  }
+
+  /** The feed sends the whole list again, and no longer tells what was deleted meanwhile. */
+  reset(): void {
+    this.#items.clear()
+  }
+
+  /** Takes a change of the list. Returns whom it is about, unless it is a delete. */
+  took(item: string, { values }: RangeEntry): { sender: string; isOrder: boolean } | undefined {
+    if (values.length === 0) return void this.#items.delete(item)
+    const [action = '', order] = item.split('/')
+    const isNews = !this.#items.has(item)
+    this.#items.add(item)
+    // A back end may have crashed between the answer and the delete, and an order may come late.
+    if (isNews) void this.#clearIfAnswered(action).catch(() => undefined)
+    return { sender: split(action).sender, isOrder: order !== undefined }
+  }
+
+  /** The page gets no word of the error, which may have an address or a key in it. */
+  async report(run: FailedRun, stage: StuckNote['stage'], error: unknown): Promise<void> {
+    const { peer, surroundings, signal } = this.#parts
+    const note: StuckNote = {
+      ...run.subject,
+      peerId: run.sender.peerId,
+      stage,
+      attempts: run.attempts,
+      error: textOfError(error).slice(0, errorLengthMax).toWellFormed(),
+      failedAt: Math.floor(surroundings.wallMs())
+    }
+    this.#items.add(run.name)
+    await peer.update([stuckList, run.name], () => anyJson.encode(note), { signal })
+    if (isJob(run.name)) return
+    const forPage: StoredAnswer = { changed: [] }
+    await peer.update(
+      [answersList(run.sender.name), stuckNoteId(run.subject.id)],
+      () => anyJson.encode(forPage),
+      { signal }
+    )
+  }
+
+  /** Deletes all that is listed of an action which has its answer. */
+  async clear(action: string): Promise<void> {
+    const items = [...orders.map(order => orderItem(action, order)), action]
+    if (!items.some(item => this.#items.has(item))) return
+    const { peer, signal } = this.#parts
+    const { sender, id } = split(action)
+    const options = { ...majorityOf(peer).write, force: true, signal }
+    if (!isJob(action)) await peer.delete([answersList(sender), stuckNoteId(id)], null, options)
+    for (const item of items) {
+      await peer.delete([stuckList, item], null, options)
+      this.#items.delete(item)
+    }
+  }
+
+  async #clearIfAnswered(action: string): Promise<void> {
+    const { sender, id } = split(action)
+    const isOver = isJob(action)
+      ? await this.#isJobOver?.(action)
+      : (await readAnswers(this.#parts, sender, [id])).has(id)
+    if (isOver === true) await this.clear(action)
+  }
+}
+
+const isJob = (name: string): boolean => name.startsWith(jobSenderPrefix)
+
+function split(action: string): { readonly sender: string; readonly id: string } {
+  const at = action.lastIndexOf(':')
+  return { sender: action.slice(0, at), id: action.slice(at + 1) }
+}
+
+/** An app may throw anything, also what has no text. */
+function textOfError(error: unknown): string {
+  try {
+    if (error instanceof Error) return `${error.name}: ${error.message}`
+    return typeof error === 'string' ? error : JSON.stringify([error]).slice(1, -1)
+  } catch {
+    return 'An error that cannot be printed'
+  }
+}

@@ -1,0 +1,234 @@
+/** The public types of the page's and the back end's calls. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Problem } from '../../store/api/parts.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import type { Live } from '../../store/support/live.ts'
+import type { ActionDefinitions } from './definition.ts'
+
+/**
+ * Why an action was refused. `'rule'`: `decide` has refused it. `'input'`: its input does not fit
+ * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
+ * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
+ * for its claim, or it tries an action again that was carried out after a restore. `'old'`: a page of
+ * 0.3.0 sent it over 60 days ago, and its answer may have expired. `'abandoned'`: an operator gave it
+ * up, or a restore has taken its answer. It may be partly done.
+ */
+export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old' | 'abandoned'
+
+/** The answer to an action. */
+export interface ActionAnswer {
+  /** `undefined` if the action was accepted, and all its steps are done. */
+  readonly refusal: { readonly code: RefusalCode; readonly reason: string } | undefined
+}
+
+type InputOf<
+  Definitions extends ActionDefinitions,
+  Name extends keyof Definitions
+> = StandardSchemaV1.InferInput<Definitions[Name]['input']>
+
+/** An action as it was sent. A test of its `name` tells the compiler the type of its `input`. */
+export type SentAction<Definitions extends ActionDefinitions = ActionDefinitions> = {
+  [Name in keyof Definitions & string]: {
+    /** Ids sort by the time at which their actions were sent. */
+    readonly id: string
+    readonly name: Name
+    readonly input: InputOf<Definitions, Name>
+  }
+}[keyof Definitions & string]
+
+export type RefusedAction<Definitions extends ActionDefinitions = ActionDefinitions> =
+  SentAction<Definitions> &
+    NonNullable<ActionAnswer['refusal']> & {
+      /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+      readonly isLost?: boolean
+    }
+
+/**
+ * A refused action. `retry` sends its input again, as a new action that takes its place. With the
+ * code `'stuck'` it is not refused, but keeps failing: the back ends go on trying it, so `retry` adds
+ * nothing, and `discard` fails, because only an operator can end it.
+ */
+export interface ActionProblem<
+  Definitions extends ActionDefinitions = ActionDefinitions
+> extends Problem {
+  readonly kind: 'action'
+  /** The action, with its input. */
+  readonly action: SentAction<Definitions> & {
+    readonly code: RefusalCode | 'stuck'
+    readonly reason: string
+    /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+    readonly isLost?: boolean
+  }
+}
+
+/** Options of `send`. */
+export interface SendOptions {
+  /** False lets the action run before the files that were added earlier have arrived. @default true */
+  readonly waitForFiles?: boolean | undefined
+}
+
+/** The actions of this device, in all its tabs. */
+export interface ActionsState<Definitions extends ActionDefinitions = ActionDefinitions> {
+  /**
+   * In the order in which they run. An accepted action stays until this device has read what it
+   * changed.
+   */
+  readonly waiting: readonly SentAction<Definitions>[]
+  /** Each stays until it is dismissed, also after a reload. */
+  readonly refused: readonly RefusedAction<Definitions>[]
+  /** The first of `waiting`, while it keeps failing at the back ends and holds the others up. */
+  readonly stuck?: SentAction<Definitions> | undefined
+  /**
+   * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_USAGE` while an action waits for
+   * files that this page has not opened, `ERR_NOT_FOUND` while an action
+   * waits for a back end that knows its name, or why the peer has stopped.
+   */
+  readonly error: StoreError | undefined
+}
+
+/** A user's actions on this device. */
+export interface Actions<Definitions extends ActionDefinitions = ActionDefinitions> {
+  /**
+   * Sends an action, also offline. It is `waiting` within the call. Resolves to its id when it is
+   * stored, as a write does. It runs when the writes, the text and the files that were awaited
+   * before it are on the server, or refused. With `waitForFiles: false` it waits for no file. Fails with `ERR_OVERLOADED` while too many actions wait.
+   *
+   * @example const id = await actions.send('approve', { id: 'taxi' })
+   */
+  send<Name extends keyof Definitions & string>(
+    name: Name,
+    input: InputOf<Definitions, Name>,
+    options?: SendOptions
+  ): Promise<string>
+  /**
+   * Resolves with the answer to the action that has this id, however long that takes. A read of
+   * this device then shows what the action has changed.
+   *
+   * @example const { refusal } = await actions.answer(await actions.send('approve', { id: 'taxi' }))
+   */
+  answer(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<ActionAnswer>
+  /**
+   * Returns a live value of the waiting and the refused actions.
+   *
+   * @example actions.live().subscribe(({ waiting, refused }) => render([waiting, refused]))
+   */
+  live(): Live<ActionsState<Definitions>>
+  /**
+   * Takes a refused action off the list, in all tabs. It does nothing to any other action.
+   *
+   * @example for (const { id } of actions.live().snapshot().refused) await actions.dismiss(id)
+   */
+  dismiss(id: string): Promise<void>
+  /**
+   * Returns the sync state of the peer, with its actions. That is not `'on the server'` while an
+   * action waits for its answer, and it is `'refused'` while a refusal is listed. A stuck action still waits.
+   *
+   * @example actions.sync().subscribe(state => render(state))
+   */
+  sync(): Live<SyncState>
+}
+
+/** Something that has gone wrong in a back end. The back end goes on. */
+export interface ActionFailure {
+  /** `'decide'` or `'apply'` if that function threw, and `'store'` for the back end's own calls. */
+  readonly stage: 'decide' | 'apply' | 'store'
+  /** The action, if the failure is about one. A background job or a hook has a `kind`. */
+  readonly action: Pick<StuckAction, 'name' | 'user' | 'id' | 'kind'> | undefined
+  readonly error: unknown
+}
+
+/** Options of `serveActions`. */
+export interface ServeOptions {
+  /** Gets each failure. @default it is written to the console */
+  readonly onError?: ((failure: ActionFailure) => void) | undefined
+}
+
+/** A running back end. It ends with its peer. */
+export interface ActionServer {
+  /**
+   * Returns the backlog, and counts since the start, by name.
+   *
+   * @example console.log(server.metrics()['actions.waiting'])
+   */
+  metrics(): Readonly<Record<string, number>>
+  /**
+   * Returns the same in the text format of Prometheus, for a route `/metrics`.
+   *
+   * @example const body = server.metricsText()
+   */
+  metricsText(): string
+  /**
+   * Begins no further action, and resolves when those under way have ended and have their answers.
+   * Other back ends take the rest. The peer's `stop` and `leave` wait for this too, but only for its
+   * `timeoutMs`.
+   *
+   * @example await server.stop()
+   */
+  stop(): Promise<void>
+}
+
+/** An action that keeps failing. The back ends go on trying it, at least twice a minute. */
+export interface StuckAction {
+  /** The id that `retry` and `abandon` take. */
+  readonly id: string
+  /** The name of the action. */
+  readonly name: string
+  /** Is set for a background job, and for a hook, whose `name` is that of its collection. */
+  readonly kind?: 'job' | 'hook'
+  /** Who has sent it. It is empty for a job or a hook that no user has caused. */
+  readonly user: string
+  /** The device whose later actions wait. */
+  readonly peerId: string
+  /** The function that fails. */
+  readonly stage: 'decide' | 'apply'
+  /** The attempts of all back ends. */
+  readonly attempts: number
+  /** The last error, as text. */
+  readonly error: string
+  /** When that was, in milliseconds since 1970. */
+  readonly failedAt: number
+}
+
+/** What an operator can do with the actions of all users. */
+export interface ActionsOperator {
+  /**
+   * Lists the stuck actions, up to 10,000.
+   *
+   * @example for (const { name, error } of await operator.stuck()) console.log(name, error)
+   */
+  stuck(): Promise<readonly StuckAction[]>
+  /**
+   * Has a stuck action tried again now. Fails with `ERR_NOT_FOUND` for any other id. `user` is needed
+   * only if the actions of two users have that id.
+   *
+   * @example for (const { id } of await operator.stuck()) await operator.retry(id)
+   */
+  retry(id: string, user?: string): Promise<void>
+  /**
+   * Gives a stuck action up. Unless an attempt that is under way succeeds, a back end answers it as
+   * `'abandoned'`, and goes on with the device's later actions. Its steps and its claims stay.
+   *
+   * @example for (const { id } of await operator.stuck()) await operator.abandon(id)
+   */
+  abandon(id: string, user?: string): Promise<void>
+  /**
+   * Makes all back ends wait until `resume`, as around the restore of several backups. Each still
+   * ends the actions that it has taken, which are up to 32 of each device.
+   *
+   * @example await operator.pause()
+   */
+  pause(): Promise<void>
+  /**
+   * Ends a pause, also the one that a failed restore has left.
+   *
+   * @example await operator.resume()
+   */
+  resume(): Promise<void>
+  /**
+   * True while an operator or a restore has paused the back ends.
+   *
+   * @example console.log(await operator.isPaused())
+   */
+  isPaused(): Promise<boolean>
+}

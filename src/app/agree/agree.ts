@@ -1,0 +1,216 @@
+/**
+ * The public call `agree`. Calls of one peer for one key would only outbid each other, so those
+ * that wait share the next proposal, and their functions run in the order of the calls.
+ */
+import { equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { agreeCallsMax } from '../../dynamo/core/limits.ts'
+import type { Json } from '../../store/api/json.ts'
+import type { KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { keyBytes, mustFit } from '../../store/support/key-input.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
+import { kindOf } from '../../store/support/text.ts'
+import { includes, type Ballot, type Lineage } from './ballots.ts'
+import { Proposer } from './paxos.ts'
+
+/** Options of {@link agree}. */
+export interface AgreeOptions {
+  /** Ends the wait early. The call may still take effect. */
+  readonly signal?: AbortSignal | undefined
+}
+
+type Outcome = { readonly value: unknown } | { readonly error: unknown }
+
+interface Call {
+  readonly change: (value: unknown) => unknown
+  readonly signal: AbortSignal | undefined
+  readonly settle: (outcome: Outcome) => void
+}
+
+type Outcomes = ReadonlyMap<Call, Outcome>
+
+/** A round that has changed the value, and may have been accepted although it was outbid. */
+interface Proposal {
+  readonly ballot: Ballot
+  readonly outcomes: Outcomes
+}
+
+/** The calls that wait for the next proposal, by peer and key. */
+const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
+/** The last change of each key that is not in the backup stream yet. */
+const unsavedChanges = new WeakMap<Peer, Map<string, Promise<void>>>()
+const codec = json<unknown>()
+/** More than the two ballots take. */
+const stateBytes = 128
+
+/**
+ * Changes the JSON value of a key, and returns the result. All calls for one key take effect in one
+ * order, whichever peer makes them. A call that resolves has taken effect once. `change` may run
+ * several times, and one of its results counts. Its `undefined` frees the key, which nothing but `agree` may write.
+ *
+ * @throws `ERR_READ_QUORUM` or `ERR_WRITE_QUORUM` without a majority of the key's owners,
+ * `ERR_NOT_DURABLE` if one of them is a tab, `ERR_CONFLICT` if others go on outbidding it. With the
+ * outcome `indeterminate`, the call may still take effect
+ *
+ * @example const holder = await agree<string>(peer, 'usernames/ada', old => old ?? 'user-17')
+ */
+export function agree<Value = Json>(
+  peer: Peer,
+  key: KeyInput,
+  change: (value: Value | undefined) => Value,
+  options?: AgreeOptions
+): Promise<Value> {
+  return agreeIn(realSurroundings, peer, key, change, options)
+}
+
+export async function agreeIn<Value>(
+  surroundings: Surroundings,
+  peer: Peer,
+  key: KeyInput,
+  change: (value: Value | undefined) => Value,
+  options?: AgreeOptions
+): Promise<Value> {
+  const bytes = keyBytes(key)
+  const reader = new OptionReader('agree', options, ['signal'])
+  const signal = reader.signal('signal')
+  if (typeof change !== 'function')
+    reader.problem('ERR_OPTIONS', `the third argument must be a function, got ${kindOf(change)}`)
+  reader.finish()
+  if (signal?.aborted === true) throw aborted('none')
+
+  const byKey = waitingCalls.get(peer) ?? new Map<string, Call[]>()
+  waitingCalls.set(peer, byKey)
+  const name = toMapKey(bytes)
+  const calls = byKey.get(name) ?? []
+  if (calls.length >= agreeCallsMax)
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      `${agreeCallsMax} calls of agree wait for this key already. Try again in a moment.`
+    )
+  const { promise, resolve: settle } = Promise.withResolvers<Outcome>()
+  const abort = (): void => settle({ error: aborted('indeterminate') })
+  signal?.addEventListener('abort', abort)
+  calls.push({ change: change as Call['change'], signal, settle })
+  if (!byKey.has(name)) {
+    byKey.set(name, calls)
+    void (async () => {
+      const parts = { peer, surroundings, signal: new AbortController().signal }
+      while (calls.length > 0)
+        await proposeFor(calls.splice(0), new Proposer(parts, bytes), hasChanged =>
+          valueBackedUp(peer, name, hasChanged)
+        )
+      byKey.delete(name)
+    })()
+  }
+  const outcome = await promise
+  signal?.removeEventListener('abort', abort)
+  if ('error' in outcome) throw outcome.error
+  return outcome.value as Value
+}
+
+/**
+ * No device has a copy of an invoice number, so a lost machine would give it again. A call that only
+ * reads waits for the change that it has read, and otherwise not at all.
+ */
+function valueBackedUp(peer: Peer, name: string, hasChanged: boolean): Promise<void> | undefined {
+  const saving = hasChanged ? backedUp(peer) : undefined
+  if (saving === undefined) return unsavedChanges.get(peer)?.get(name)
+  const byKey = unsavedChanges.get(peer) ?? new Map<string, Promise<void>>()
+  unsavedChanges.set(peer, byKey.set(name, saving))
+  void saving.then(() => byKey.get(name) === saving && byKey.delete(name))
+  return saving
+}
+
+async function proposeFor(
+  calls: readonly Call[],
+  proposer: Proposer<unknown>,
+  saved: (hasChanged: boolean) => Promise<void> | undefined
+): Promise<void> {
+  const proposals: Proposal[] = []
+  let outcomes: Outcomes = new Map()
+  try {
+    await proposer.propose((old, { ballot, lineage }) => {
+      // A value that has this change may be at one owner only, so it is still proposed, as it is.
+      const earlier = takenOf(proposals, lineage)
+      const next = earlier === undefined ? changed(old, calls) : { ...earlier, value: old }
+      outcomes = next.outcomes
+      if (next.value !== old || earlier !== undefined) proposals.push({ ballot, outcomes })
+      return next.value
+    })
+  } catch (cause) {
+    const error = isStoreError(cause) ? withOutcome(cause, proposer.hasProposed) : cause
+    outcomes = new Map(calls.map(call => [call, { error }]))
+  }
+  const tell = (): void => {
+    for (const [{ settle }, outcome] of outcomes) settle(outcome)
+  }
+  // The next proposal does not wait, so that many share one piece of the stream.
+  const saving = saved(proposals.length > 0)
+  if (saving === undefined) tell()
+  else void saving.then(tell)
+}
+
+/** The proposal that has gone into the value with this lineage, if any has. */
+export function takenOf<Own extends { readonly ballot: Ballot }>(
+  proposals: readonly Own[],
+  lineage: Lineage
+): Own | undefined {
+  const taken = proposals.find(({ ballot }) => includes(lineage, ballot) === true)
+  if (taken !== undefined || proposals.every(({ ballot }) => includes(lineage, ballot) === false))
+    return taken
+  throw new StoreError(
+    'ERR_CONFLICT',
+    'Others have changed the key, and it no longer tells whether this call has taken effect. ' +
+      'Read the value before you try again.'
+  )
+}
+
+/** Runs the functions of the calls in turn. The value is `old` itself if they have left it. */
+function changed(old: unknown, calls: readonly Call[]): { value: unknown; outcomes: Outcomes } {
+  const outcomes = new Map<Call, Outcome>()
+  const before = encoded(old)
+  let held = before
+  for (const call of calls) {
+    if (call.signal?.aborted === true) continue
+    try {
+      // Each function gets a copy, so that it cannot change what an earlier call returns.
+      const value = call.change(held && codec.decode(held))
+      held = encoded(value)
+      outcomes.set(call, { value })
+    } catch (error) {
+      outcomes.set(call, { error })
+    }
+  }
+  const isSame = held && before ? equalBytes(held, before) : held === before
+  return { value: isSame ? old : held && codec.decode(held), outcomes }
+}
+
+/** Throws for a value that would fail the proposal, and with it the other calls. */
+function encoded(value: unknown): Uint8Array | undefined {
+  if (value === undefined) return undefined
+  if (value instanceof Promise)
+    throw new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      'The function of agree must not be async. Await what it needs before the call.'
+    )
+  // The stored state is one level deeper.
+  mustFit(codec.encode([value]).length + stateBytes)
+  return codec.encode(value)
+}
+
+/** The outcome of one request says nothing about the call: a promise alone changes no value. */
+function withOutcome(cause: StoreError, hasProposed: boolean): StoreError {
+  const outcome = hasProposed ? 'indeterminate' : 'none'
+  if (cause.class !== 'QuorumError' || cause.code === 'ERR_CONFLICT')
+    return new StoreError(cause.code, cause.message, { outcome, details: cause.details, cause })
+  const message = "agree did not reach a majority of the key's owners. Try again when it can."
+  return new StoreError(cause.code, message, { outcome, cause })
+}
+
+function aborted(outcome: 'none' | 'indeterminate'): StoreError {
+  return new StoreError('ERR_ABORTED', 'The signal has ended this call of agree.', { outcome })
+}

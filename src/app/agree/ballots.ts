@@ -1,0 +1,40 @@
+/**
+ * Ballots, and the lineage of an agreed value: the proposals that it was made from.
+ *
+ * Suppose that Ada's proposal "199 seats" reaches one owner, and is outbid. Ben reads it there, and
+ * agrees on 198. Ada's next round must not take another seat. She finds her ballot in the lineage
+ * of Ben's value, and so knows that her change has taken effect.
+ */
+import { agreeLineageMax } from '../../dynamo/core/limits.ts'
+
+/** A tie-breaker begins with its author, who makes one proposal for a key at a time. */
+export type Ballot = readonly [round: number, tieBreaker: string]
+
+/**
+ * Rising ballots. Nothing is known of the proposals before the first. Of those after it, the list
+ * has the last of each author.
+ */
+export type Lineage = readonly Ballot[]
+
+export const authorBytes = 6
+
+export function isBallot(part: unknown): part is Ballot {
+  return Array.isArray(part) && Number.isSafeInteger(part[0]) && typeof part[1] === 'string'
+}
+
+export function compare(a: Ballot, b: Ballot): number {
+  return a[0] - b[0] || Number(a[1] > b[1]) - Number(a[1] < b[1])
+}
+
+/** The lineage of a value that is proposed under `ballot`. */
+export function continued(lineage: Lineage, ballot: Ballot): Lineage {
+  const author = ballot[1].slice(0, 2 * authorBytes)
+  const others = lineage.filter(([, tieBreaker], at) => at === 0 || !tieBreaker.startsWith(author))
+  return [...others, ballot].slice(-agreeLineageMax)
+}
+
+/** Whether a proposal of this ballot has gone into the value, if the lineage reaches back so far. */
+export function includes(lineage: Lineage, ballot: Ballot): boolean | undefined {
+  if (lineage.some(each => compare(each, ballot) === 0)) return true
+  return lineage.some(each => compare(each, ballot) < 0) ? false : undefined
+}

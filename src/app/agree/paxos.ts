@@ -1,0 +1,193 @@
+/**
+ * Paxos for the value of one key, made of `get` and `put`. The owners do not know that they take
+ * part: as in Disk Paxos, a proposer writes to a majority and then reads from a majority. Of two
+ * proposers that do so, at least one sees the other's write, and the lower ballot gives way.
+ *
+ * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
+ * latter, with its lineage (`ballots.ts`). Siblings merge by keeping the highest of each.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { agreeRoundsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
+import type { Context, KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { backoffMs, pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
+import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
+
+export interface State {
+  readonly promised: Ballot
+  readonly accepted: Ballot
+  readonly value?: unknown
+  /** A back end of 0.3.0 reads past it, and leaves it out of what it writes. */
+  readonly lineage?: Lineage | undefined
+}
+
+/** What a proposer knows beside the value. A ballot's round counts those of all proposers. */
+export interface Round {
+  readonly ballot: Ballot
+  readonly lineage: Lineage
+}
+
+export interface Reading {
+  readonly state: State
+  readonly context: Context | null
+}
+
+/** Options that make a request wait for a majority of the key's owners, and count no fallback. */
+export interface Majority {
+  readonly read: { readonly r: number; readonly sloppy: false }
+  readonly write: { readonly w: number; readonly sloppy: false }
+}
+
+/** How the state of one key is read from a majority, and written to one. */
+export interface StateStore {
+  read(): Promise<Reading>
+  write(state: State, context: Reading['context']): Promise<unknown>
+  newTieBreaker(): string
+}
+
+export interface ProposerParts {
+  readonly peer: Peer
+  readonly surroundings: Surroundings
+  readonly signal: AbortSignal
+}
+
+export const empty: State = { promised: [0, ''], accepted: [0, ''] }
+const codec = json<unknown>()
+const authors = new WeakMap<object, string>()
+const backoff = { firstMs: 20, longestMs: 2000 }
+
+/** @throws `ERR_OPTIONS` with full replication */
+export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
+  if (isFullyReplicated(peer.ring()))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "This needs a majority of the owners, but with replicas: 'all' each member decides alone. " +
+        'Use a cluster of servers, with a number as replicas.'
+    )
+  // The store lowers it where a key has fewer owners, and then asks them all.
+  const count = Math.floor(peer.ring().replicas / 2) + 1
+  return { read: { r: count, sloppy: false }, write: { w: count, sloppy: false } }
+}
+
+/** One attempt to change the value of a key. It takes five requests if nobody else tries. */
+export class Paxos<Value> {
+  /** True once a value has been proposed. It may take effect, even if the attempt fails. */
+  hasProposed = false
+  readonly #parts: Omit<ProposerParts, 'peer'>
+  readonly #store: StateStore
+  #prepared: Promise<Reading | undefined> | undefined
+
+  constructor(parts: Omit<ProposerParts, 'peer'>, store: StateStore) {
+    this.#parts = parts
+    this.#store = store
+  }
+
+  /**
+   * Makes the requests that do not depend on the value, ahead of `propose`. For a key that is
+   * probably new, it saves the first read. If the key is not new, that only costs a round.
+   */
+  prepareEarly(isNew: boolean): void {
+    const blank = { state: empty, context: null }
+    this.#prepared = this.#prepare(isNew ? blank : undefined).catch(() => undefined)
+  }
+
+  /**
+   * Calls `change` in each round, and returns the result that has been agreed. `change` may get
+   * its own earlier result.
+   */
+  async propose<Next extends Value | undefined>(
+    change: (value: Value | undefined, round: Round) => Next | Promise<Next>
+  ): Promise<Next> {
+    const { surroundings, signal } = this.#parts
+    for (let round = 1; round <= agreeRoundsMax; round++) {
+      if (round > 1) await pause(surroundings, backoffMs(surroundings, round - 1, backoff), signal)
+      const prepared = await (this.#prepared ?? this.#prepare())
+      this.#prepared = undefined
+      if (prepared === undefined) continue
+      const { promised: ballot, accepted, value: old, lineage = [accepted] } = prepared.state
+      const value = await change(old as Value | undefined, { ballot, lineage })
+      this.hasProposed = true
+      const state = { promised: ballot, accepted: ballot, value }
+      if (await this.#stands({ ...state, lineage: continued(lineage, ballot) }, prepared.context))
+        return value
+    }
+    throw new StoreError(
+      'ERR_CONFLICT',
+      `Others have changed the key in each of ${agreeRoundsMax} rounds. Try again, or spread ` +
+        'the work over more keys.'
+    )
+  }
+
+  async #prepare(guess?: Reading): Promise<Reading | undefined> {
+    const { state, context } = guess ?? (await this.#store.read())
+    const tieBreaker = this.#store.newTieBreaker()
+    return this.#stands({ ...state, promised: [state.promised[0] + 1, tieBreaker] }, context)
+  }
+
+  /** Writes a state. Returns what a majority has then, unless that has a higher promise. */
+  async #stands(state: State, context: Reading['context']): Promise<Reading | undefined> {
+    await this.#store.write(state, context)
+    const reading = await this.#store.read()
+    return compare(reading.state.promised, state.promised) === 0 ? reading : undefined
+  }
+}
+
+/** Paxos on a key whose value is the state, as JSON. */
+export class Proposer<Value> extends Paxos<Value> {
+  /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
+  constructor(parts: ProposerParts, key: KeyInput, expiresAt = Infinity) {
+    const { peer, surroundings, signal } = parts
+    super(parts, {
+      read: async () => {
+        const { values, context } = await peer.get(key, { ...majorityOf(peer).read, signal })
+        mustHaveDurableOwners(peer, key)
+        return { state: values.map(stateIn).reduce(merged, empty), context }
+      },
+      write: (state, context) => {
+        let bytes = codec.encode(state)
+        if (bytes.length > valueBytesMax) bytes = codec.encode({ ...state, lineage: undefined })
+        return peer.put(key, context, bytes, { ...majorityOf(peer).write, expiresAt, signal })
+      },
+      newTieBreaker: () => authorOf(peer, surroundings) + toHex(surroundings.randomBytes(6))
+    })
+  }
+}
+
+/** How all tie-breakers of this proposer begin. */
+export function authorOf(proposer: object, surroundings: Surroundings): string {
+  const author = authors.get(proposer) ?? toHex(surroundings.randomBytes(authorBytes))
+  authors.set(proposer, author)
+  return author
+}
+
+/** A tab is evicted without anybody deciding it, and the promises that it holds go with it. */
+export function mustHaveDurableOwners(peer: Pick<Peer, 'place' | 'members'>, key: KeyInput): void {
+  const { owners } = peer.place(key)
+  const fleeting = peer.members().find(({ peerId, durable }) => !durable && owners.includes(peerId))
+  if (fleeting !== undefined)
+    throw new StoreError(
+      'ERR_NOT_DURABLE',
+      `${fleeting.peerId} owns this key and is not durable, so two callers could both win. ` +
+        'Give tabs and peers in memory a ticket as clients, or the weight 0.',
+      { details: { owner: fleeting.peerId } }
+    )
+}
+
+export function stateIn(bytes: Uint8Array): State {
+  const state = Object(codec.decode(bytes)) as Partial<State>
+  if (isBallot(state.promised) && isBallot(state.accepted)) return state as State
+  throw new StoreError(
+    'ERR_VALUE_MALFORMED',
+    'This key has a value that agree did not write. Give agree keys of its own.'
+  )
+}
+
+export function merged(a: State, b: State): State {
+  const order = compare(b.accepted, a.accepted) || Number(a.lineage === undefined)
+  const { accepted, value, lineage } = order > 0 ? b : a
+  const { promised } = compare(b.promised, a.promised) > 0 ? b : a
+  return { promised, accepted, value, lineage }
+}

@@ -1,0 +1,55 @@
+/** The public call `derive`. */
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { Deriver } from './deriver.ts'
+import { takeOver } from './takeover.ts'
+import type { Derivation, DeriveOptions } from './types.ts'
+
+/**
+ * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
+ * stopped or the peer is. Several back ends may run the same derivation. Each holds all sources and
+ * all rows in memory, and reads them at its start. A further call with the same peer, `into` and
+ * `intoGroups` takes those lists over, as when a module is reloaded. If you stop it, the earlier
+ * derivation goes on.
+ *
+ * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
+ */
+export function derive<Source, Value, Group = undefined>(
+  peer: Peer,
+  options: DeriveOptions<Source, Value, Group>
+): Derivation {
+  const names = ['from', 'fromGroups', 'into', 'intoGroups', 'rows', 'onError']
+  const reader = new OptionReader('derive', options, names)
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  for (const name of ['from', 'into']) {
+    need(reader.parts(name, ['changes', 'in']) !== undefined, `${name} must be a collection`)
+    const groups = reader.get(`${name}Groups`) ?? []
+    need(
+      Array.isArray(groups)
+        ? groups.every(group => typeof group === 'string' && group !== '')
+        : reader.parts(`${name}Groups`, ['changes']) !== undefined,
+      `${name}Groups must be a collection, or an array of names`
+    )
+  }
+  const onError = reader.get('onError') ?? printDeriveError
+  need(typeof reader.get('rows') === 'function', 'rows must be a function')
+  need(typeof onError === 'function', 'onError must be a function')
+  reader.finish()
+  need(options.from.list !== options.into.list, 'into must be another collection than from')
+  reader.finish()
+  const own = { ...options }
+  const start = (): Derivation =>
+    new Deriver(realSurroundings, peer, own, onError as typeof printDeriveError)
+  const { from, fromGroups, into, intoGroups = [''], rows } = own
+  const groups: unknown =
+    'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()
+  if (groups === undefined) return start()
+  return takeOver(peer, JSON.stringify([into.list, groups]), [rows, from.list, fromGroups], start)
+}
+
+export function printDeriveError(error: unknown): void {
+  // oxlint-disable-next-line no-console -- A row that nobody is told of would stay missing unseen.
+  console.error('dynamesh: derive:', error)
+}

@@ -1,0 +1,64 @@
+/**
+ * Several derivations of one peer that write the same lists. Two versions of `rows` would overwrite
+ * each other for ever. So the latest runs, and one that differs from it pauses until that is stopped.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Derivation } from './types.ts'
+
+interface Contender {
+  /** Derivations with identical inputs give the same rows, and can run side by side. */
+  readonly inputs: readonly unknown[]
+  readonly start: () => Derivation
+  current: Derivation
+  isPaused: boolean
+}
+
+/** By peer and by lists, the latest last. Bundles may have copies of this file. */
+const registryKey = Symbol.for('dynamesh.derivations.2')
+type Registry = WeakMap<Peer, Map<string, Set<Contender>>>
+
+export function takeOver(
+  peer: Peer,
+  lists: string,
+  inputs: readonly unknown[],
+  start: () => Derivation
+): Derivation {
+  const registry: Registry = ((globalThis as { [registryKey]?: Registry })[registryKey] ??=
+    new WeakMap())
+  const ofPeer = registry.get(peer) ?? new Map<string, Set<Contender>>()
+  const contenders = ofPeer.get(lists) ?? new Set<Contender>()
+  const own: Contender = { inputs, start, current: start(), isPaused: false }
+  registry.set(peer, ofPeer.set(lists, contenders.add(own)))
+  followLatest(contenders)
+  return {
+    settled: () => own.current.settled(),
+    metrics: () => own.current.metrics(),
+    stop: async () => {
+      contenders.delete(own)
+      await own.current.stop()
+      if (peer.stopped().snapshot() === undefined) followLatest(contenders)
+    }
+  }
+}
+
+function followLatest(contenders: ReadonlySet<Contender>): void {
+  const latest = [...contenders].at(-1)
+  for (const each of contenders) {
+    const mustPause = each.inputs.some((input, at) => input !== latest?.inputs[at])
+    if (mustPause !== each.isPaused) each.current = mustPause ? paused(each.current) : each.start()
+    each.isPaused = mustPause
+  }
+}
+
+/** Stops a derivation. The result keeps none of its sources in memory. */
+function paused(derivation: Derivation): Derivation {
+  const [metrics, stopped] = [derivation.metrics(), derivation.stop()]
+  const message =
+    'A later call of derive has taken these lists over. Wait for that one, or stop it.'
+  return {
+    settled: () => Promise.reject(new StoreError('ERR_CLOSED', message)),
+    metrics: () => metrics,
+    stop: () => stopped
+  }
+}

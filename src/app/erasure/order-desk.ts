@@ -1,0 +1,112 @@
+/**
+ * Carries out the orders of a list in the cluster. So a command reaches the app's rules and files from
+ * any peer, and any back end goes on after a crash. Several may work on one order at once.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Codec, CodecCollection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { reasonOf } from '../../store/support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { randomDigits } from '../model/ids.ts'
+import { finishLeftWork, shownMs } from '../runtime/left-work.ts'
+import {
+  answersList,
+  bestOf,
+  ordersList,
+  type Answer,
+  type Order
+} from '../members/erasure-orders.ts'
+import type { Erasure } from '../members/erasure-types.ts'
+
+export interface DeskParts {
+  readonly peer: Peer
+  readonly signal: AbortSignal
+  readonly carryOut: (order: Order) => Promise<Erasure | undefined>
+  readonly onError: (error: unknown) => void
+}
+
+/** An answer names teams, so it does not outlast a command that has been killed. */
+const answerMs = 600_000
+
+export class OrderDesk {
+  readonly #parts: DeskParts
+  readonly #orders: CodecCollection<Order>
+  readonly #answers: CodecCollection<Answer>
+  /** The orders that `run` is carrying out. */
+  readonly #running = new Set<string>()
+
+  constructor(parts: DeskParts) {
+    const { peer } = parts
+    const open = <Row>(name: string, merge: (rows: readonly Row[]) => Row | undefined) =>
+      peer.collection<Row>(name, {
+        codec: json<unknown>() as Codec<Row>,
+        merge: rows => merge(rows) as Row,
+        checkMerge: false
+      })
+    this.#parts = parts
+    this.#orders = open<Order>(ordersList, orders => orders.at(-1))
+    this.#answers = open(answersList, bestOf)
+    finishLeftWork({ list: this.#orders, finish: (id, order) => this.#takeUp(id, order) }, parts)
+  }
+
+  /** Stores the order, and carries it out here. */
+  async run(order: Order): Promise<Erasure | undefined> {
+    const id = randomDigits() + randomDigits()
+    this.#running.add(id)
+    try {
+      await this.store(id, order)
+      return await this.#complete(id, order)
+    } finally {
+      this.#running.delete(id)
+    }
+  }
+
+  async store(id: string, order: Order): Promise<void> {
+    const { read, write } = majorityOf(this.#parts.peer)
+    await this.#orders.update(id, () => order, { ...read, ...write })
+  }
+
+  async ordersFor(user: string): Promise<readonly (readonly [id: string, order: Order])[]> {
+    const { entries } = await this.#orders.entries(majorityOf(this.#parts.peer).read)
+    return entries.flatMap(({ id, value }) => (value.user === user ? [[id, value] as const] : []))
+  }
+
+  async remove(id: string): Promise<void> {
+    await this.#orders.delete(id, null, { ...majorityOf(this.#parts.peer).write, force: true })
+  }
+
+  /** Another back end may have completed it, or its command may have withdrawn it. */
+  async #takeUp(id: string, listed: Order): Promise<number> {
+    const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realSurroundings.wallMs()
+    if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), shownMs)
+    const { value: order } = await this.#orders.get(id, majorityOf(this.#parts.peer).read)
+    if (order !== undefined && leftMs(order) <= 0) await this.#complete(id, order)
+    return shownMs
+  }
+
+  async #complete(id: string, order: Order): Promise<Erasure | undefined> {
+    const { carryOut, signal } = this.#parts
+    const answer = async (next: Answer): Promise<void> => {
+      if (order.isAwaited !== true) return
+      const expiresAt = Math.ceil(realSurroundings.wallMs()) + answerMs
+      await this.#answers.update(id, old => bestOf([old ?? next, next]), { expiresAt })
+    }
+    await answer({})
+    let erasure: Erasure | undefined
+    try {
+      erasure = await carryOut(order)
+    } catch (error) {
+      if (signal.aborted) throw error
+      const code = isStoreError(error) ? error.code : 'ERR_INTERNAL'
+      await answer({ error: { code, message: reasonOf(error) } })
+      // Only an erasure must be completed whatever it takes.
+      if (order.type === 'preview' || order.type === 'readmit') await this.remove(id)
+      throw error
+    }
+    await answer({ done: { erasure } })
+    await this.remove(id)
+    return erasure
+  }
+}

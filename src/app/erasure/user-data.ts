@@ -1,0 +1,170 @@
+/** Finds what the cluster and the storage have of one user, and erases it. Each step may be repeated. */
+import { entryOfWrite } from '../../dynamo/core/document-log.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { endingOf } from '../../store/support/own-id.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { writingAs } from '../../store/support/write-author.ts'
+import { eraseActionsOf, stuckActionsOf } from '../actions/erasing.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { groupOf, nameOf } from '../files/reference.ts'
+import type { InnerFilesHandler } from '../files/server/handler.ts'
+import { isHistory } from '../../store/support/history-names.ts'
+import { devicesListOf } from '../session/ticketed-devices.ts'
+import type { Counts } from '../quota/counts.ts'
+import { eraseGroup, type NamesUnder } from '../members/erasing.ts'
+import { teamOfName, userGroup } from '../model/ids.ts'
+import { forEach, type Memberships } from '../members/memberships.ts'
+import { userListOf } from '../members/stored.ts'
+import { hasOtherMembers, leaveAllTeams, teamsLosing } from '../members/user-leaving.ts'
+import type { Erasure } from '../members/erasure-types.ts'
+
+export interface UserDataParts {
+  readonly peer: Peer
+  readonly namesUnder: NamesUnder
+  readonly files: InnerFilesHandler | undefined
+  readonly memberships: Memberships | undefined
+  readonly counts: Counts | undefined
+  readonly signal: AbortSignal
+}
+
+const page = { limit: 1000, bytesMax: 4_000_000 }
+const stays = {
+  entries: 'Her entries in teams and public collections. The ids of own entries have her name.',
+  edits:
+    'What she has written into entries and shared text that are not her own, and her name in their histories.',
+  others:
+    "Data outside the private collections and the teams, unless the app's onErase deletes it: the account, and what actions have written or claimed.",
+  copies: 'Backups, and the copies on her devices and on those of other members.',
+  bytes: 'The deleted bytes in the store of each server, until `dynamesh compact` has run there.'
+}
+
+export class UserData {
+  readonly #parts: UserDataParts
+  readonly #user: string
+  readonly #takesEntries: boolean
+
+  constructor(parts: UserDataParts, user: string, takesEntries: boolean) {
+    this.#parts = parts
+    this.#user = user
+    this.#takesEntries = takesEntries
+  }
+
+  /** Without the rules, her memberships would stay, and her files in teams would go. */
+  async mustBeReachable(): Promise<void> {
+    const { peer, memberships } = this.#parts
+    if (memberships === undefined && (await userListOf(peer, this.#user).keys()).length > 0)
+      throw new StoreError('ERR_OPTIONS', 'This user has teams, so erasing needs the option teams.')
+  }
+
+  /** Says what `erase` would do now. */
+  async survey(): Promise<Erasure> {
+    const [user, { memberships }] = [this.#user, this.#parts]
+    await this.mustBeReachable()
+    let [privateEntries, ownEntries] = [0, 0]
+    for await (const list of this.#listsUnder(this.#privateGroups()))
+      if (hasEntries(list))
+        for await (const items of this.#itemsOf(list)) privateEntries += items.length
+    for await (const list of this.#sharedLists())
+      if (hasEntries(list))
+        for await (const items of this.#ownItemsOf(list)) ownEntries += items.length
+    const { erased, keptFiles } = await this.#files()
+    const { entries, ...always } = stays
+    return {
+      user,
+      privateEntries,
+      ownEntries,
+      files: erased.length,
+      keptFiles,
+      stuckActions: await stuckActionsOf(this.#parts, user),
+      teams: memberships === undefined ? [] : await teamsLosing(memberships, user),
+      stays: [...(this.#takesEntries || !memberships ? [] : [entries]), ...Object.values(always)]
+    }
+  }
+
+  erase(): Promise<void> {
+    return writingAs({ via: 'erasure' }, () => this.#erase())
+  }
+
+  /** Her actions end first, because they may still write, and join or found a team. */
+  async #erase(): Promise<void> {
+    const [user, { peer, memberships, files, signal }] = [this.#user, this.#parts]
+    const options = { w: majorityOf(peer).write.w, signal }
+    await eraseActionsOf(this.#parts, user)
+    if (memberships !== undefined) await leaveAllTeams({ ...this.#parts, memberships }, user)
+    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#parts)
+    for await (const list of this.#sharedLists())
+      if (!isLog(list))
+        for await (const items of this.#ownItemsOf(list))
+          await forEach(items, async item => {
+            await peer.delete([list, item], null, { ...options, force: true })
+          })
+      else if (this.#isOwn(documentIdOf(list))) await peer.deleteList(list, options)
+    await forEach((await this.#files()).erased, async path => files?.delete({ path }))
+    await files?.eraseDeleted(user)
+    await peer.deleteList(devicesListOf(user), options)
+    // The count of her space has her name, and goes when it is 0.
+    await this.#parts.counts?.recount(`user:${userGroup(user)}`)
+  }
+
+  #privateGroups(): readonly string[] {
+    const names = this.#parts.memberships?.rules.private.keys() ?? []
+    return [...names].map(name => `${name}:${userGroup(this.#user)}`)
+  }
+
+  /** Nothing says in which teams she has once been, so all are read. */
+  #sharedLists(): AsyncIterable<Uint8Array> {
+    const rules = this.#takesEntries ? this.#parts.memberships?.rules : undefined
+    return this.#listsUnder(rules ? [...rules.teamCollections, ...rules.public.keys()] : [])
+  }
+
+  async *#listsUnder(prefixes: readonly string[]): AsyncGenerator<Uint8Array> {
+    const { peer, namesUnder, signal } = this.#parts
+    for (const prefix of prefixes) yield* namesUnder(peer, 'lists', utf8(prefix), signal)
+  }
+
+  async *#itemsOf(list: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
+    const { peer, signal } = this.#parts
+    let from: Uint8Array | undefined
+    do {
+      const read = await peer.range(list, { ...majorityOf(peer).read, ...page, from, signal })
+      yield read.entries.map(({ item }) => item)
+      from = read.next
+    } while (from !== undefined)
+  }
+
+  async *#ownItemsOf(list: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
+    for await (const items of this.#itemsOf(list)) yield items.filter(item => this.#isOwn(item))
+  }
+
+  #isOwn(id: Uint8Array | undefined): boolean {
+    return id !== undefined && textOf(id)?.endsWith(endingOf(this.#user)) === true
+  }
+
+  /** A receipt stays with its expense, so a file stays wherever entries do. */
+  async #files(): Promise<{ readonly erased: readonly string[]; readonly keptFiles: number }> {
+    const paths = (await this.#parts.files?.filesOf(this.#user)) ?? []
+    const kept = new Set<string>()
+    for (const group of this.#takesEntries ? [] : new Set(paths.map(groupOf)))
+      if (await this.#isShared(nameOf(group) ?? '')) kept.add(group)
+    const erased = paths.filter(path => !kept.has(groupOf(path)))
+    return { erased, keptFiles: paths.length - erased.length }
+  }
+
+  async #isShared(group: string): Promise<boolean> {
+    const { memberships } = this.#parts
+    const [[collection = ''], team] = [group.split(/[:/]/), teamOfName(group)]
+    if (memberships?.rules.teamCollections.has(collection) === true && team !== undefined)
+      return hasOtherMembers(memberships, team, this.#user)
+    return memberships?.rules.public.has(collection) === true
+  }
+}
+
+const anyItem = Uint8Array.of(0xff)
+const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
+  entryOfWrite(itemKey(log, anyItem))
+
+/** The list has the edits of a shared text. */
+const isLog = (list: Uint8Array): boolean => /:@yjs(\.\d+|#\w+)?$/.test(textOf(list) ?? '')
+const hasEntries = (list: Uint8Array): boolean => !isLog(list) && !isHistory(textOf(list) ?? '')

@@ -1,0 +1,155 @@
+/** The calls that erase a user, and the order of their steps. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { utf8, utf8Bytes } from '../../store/support/text.ts'
+import { mustBeUser } from '../../store/support/user-name.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { groupBytesMax } from '../files/reference.ts'
+import type { InnerFilesHandler } from '../files/server/handler.ts'
+import type { InnerSessionHandler } from '../session/handler.ts'
+import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts'
+import { hashOf } from '../model/ids.ts'
+import type { InnerTeamServer } from '../teams/team-server.ts'
+import { prepareToLeave } from '../members/user-leaving.ts'
+import { OrderDesk } from './order-desk.ts'
+import { erasedKey, lockIn, type Lock, type Order } from '../members/erasure-orders.ts'
+import type { Erasure, ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
+import { UserData } from './user-data.ts'
+
+/** An upload that is under way, or a URL that S3 has signed, may bring a file after the erasure. */
+const sweepAfterMs = 3_600_000
+
+export function serveUsersOn(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  options: ServeUsersOptions
+): UserServer {
+  mustBeValid(options)
+  const { onErase, onError = print } = options
+  const sessions = options.sessions as InnerSessionHandler<never>
+  const files = options.files as InnerFilesHandler | undefined
+  const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
+  const ending = endingWith(peer)
+  const { signal } = ending
+  const parts = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
+  const isErased = async (user: string, quorum = {}): Promise<boolean> =>
+    (await peer.get(erasedKey(user), quorum)).values.length > 0
+  // A login does not insist on a majority, so that an outage locks nobody out.
+  sessions.keepOut(isErased)
+
+  async function eraseCovered(prefix: string): Promise<void> {
+    // `cart:${id}` with an empty id must not erase the carts of all users.
+    if (typeof prefix !== 'string' || !/[^:/]$/.test(prefix))
+      throw new StoreError('ERR_OPTIONS', 'eraseGroup needs a text that ends in neither : nor /.')
+    const mayHaveFiles = utf8Bytes(prefix) <= groupBytesMax
+    await eraseGroup(peer, prefix, { ...parts, files: mayHaveFiles ? files : undefined })
+  }
+
+  async function erase(order: Order): Promise<Erasure> {
+    const { user, entries } = order
+    const { read, write } = majorityOf(peer)
+    const data = new UserData(parts, user, entries)
+    await data.mustBeReachable()
+    const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
+    const added = (old: readonly Uint8Array[]): string =>
+      JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
+    await peer.update(erasedKey(user), added, { ...read, ...write, signal })
+    await sessions.renew(user)
+    // With the order and the lock in the stream, a restored back end erases her again.
+    await backedUp(peer)
+    await pause(realSurroundings, lastWritesMs, signal)
+    const erasure = await data.survey()
+    await onErase?.(user, { eraseGroup: eraseCovered })
+    await data.erase()
+    const dueAt = Math.ceil(realSurroundings.wallMs()) + sweepAfterMs
+    await desk.store(`${hashOf(user)}:${entries}`, { type: 'sweep', user, entries, dueAt })
+    return erasure
+  }
+
+  async function readmit(user: string): Promise<undefined> {
+    const { read, write } = majorityOf(peer)
+    const orders = await desk.ordersFor(user)
+    if (orders.some(([, { type }]) => type === 'erase'))
+      throw new StoreError(
+        'ERR_CONFLICT',
+        'This user is being erased. Try again when that is done.'
+      )
+    if (!(await isErased(user, read))) return
+    for (const [id, { type }] of orders) if (type === 'sweep') await desk.remove(id)
+    // Her generation is erased too, and the first one covers teams that she has founded.
+    await memberships?.endGeneration(user, Math.floor(realSurroundings.wallMs() / 1000))
+    await peer.delete(erasedKey(user), null, { ...write, force: true })
+  }
+
+  async function carryOut(order: Order): Promise<Erasure | undefined> {
+    const { type, user, entries } = order
+    switch (type) {
+      case 'preview':
+        return new UserData(parts, user, entries).survey()
+      case 'erase':
+        return erase(order)
+      case 'sweep':
+        if (await isErased(user, majorityOf(peer).read))
+          await new UserData(parts, user, entries).erase()
+        return undefined
+      case 'readmit':
+        return readmit(user)
+    }
+  }
+
+  const report = (failure: unknown): void => void (async () => onError(failure))().catch(print)
+  const desk = new OrderDesk({ peer, signal, carryOut, onError: report })
+  return {
+    erase: async (user, given) => {
+      mustBeUser(user)
+      const reader = new OptionReader('erase options', given, ['entries', 'dryRun', 'force'])
+      const [entries, isDry] = [reader.boolean('entries', false), reader.boolean('dryRun', false)]
+      const isForced = reader.boolean('force', false)
+      reader.finish()
+      const data = new UserData(parts, user, entries)
+      if (isDry) return data.survey()
+      await data.mustBeReachable()
+      // An erasure that has begun may be repeated.
+      if (memberships !== undefined && !isForced && !(await isErased(user)))
+        await prepareToLeave(memberships, user)
+      return (await desk.run({ type: 'erase', user, entries })) as Erasure
+    },
+    isErased: async user => {
+      mustBeUser(user)
+      return isErased(user, majorityOf(peer).read)
+    },
+    readmit: async user => {
+      mustBeUser(user)
+      await readmit(user)
+    },
+    stop: () => ending.abort()
+  }
+}
+
+function mustBeValid(options: ServeUsersOptions): void {
+  const names = ['sessions', 'files', 'teams', 'onErase', 'onError']
+  const reader = new OptionReader('serveUsers options', options, names)
+  const made = [
+    ['sessions', 'keepOut', 'sessionHandler'],
+    ['files', 'filesOf', 'filesHandler'],
+    ['teams', 'memberships', 'serveTeams']
+  ] as const
+  for (const [name, member, maker] of made) {
+    const given = reader.get(name)
+    if ((given !== undefined || name === 'sessions') && !(member in Object(given)))
+      reader.problem('ERR_OPTIONS', `${name} must be a result of ${maker}`)
+  }
+  for (const name of ['onErase', 'onError'])
+    if (typeof (reader.get(name) ?? print) !== 'function')
+      reader.problem('ERR_OPTIONS', `${name} must be a function`)
+  reader.finish()
+}
+
+function print(error: unknown): void {
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a user's data is still there.
+  console.error('dynamesh: erasing a user has failed, and is tried again:', error)
+}

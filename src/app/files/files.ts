@@ -1,0 +1,379 @@
+/**
+ * The files of a device. A file is unsent until the storage has it, and only then joins the cache,
+ * which drops the least recently used. No bytes are handed out unless they match the reference.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { cell, until, type Live } from '../../store/support/live.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { mustBeUser } from '../../store/support/user-name.ts'
+import { noWork } from '../runtime/work.ts'
+import { Cache } from './cache.ts'
+import { Deletions } from './deletions.ts'
+import {
+  closedError,
+  diskError,
+  isDeleting,
+  sourcesOf,
+  type Device,
+  type News,
+  type OpenDevice,
+  type Reason,
+  type Row
+} from './device.ts'
+import { Fetcher } from './fetcher.ts'
+import { failedView, isPassing, liveFile } from './file-view.ts'
+import { workOfFiles } from './files-part.ts'
+import { KnownRows } from './known-rows.ts'
+import { LostGrants } from './lost-grants.ts'
+import { decrypt } from './pieces.ts'
+import { checkedReference, fileUrl, type FileReference } from './reference.ts'
+import { Remote } from './remote.ts'
+import { Review } from './review.ts'
+import { pauseAfter, Sender, unsentOf } from './sender.ts'
+import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
+import { problemOf, waitsForOthers, Work } from './work.ts'
+
+type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
+
+const verifyMsMax = 2500
+
+export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
+  const settings = settingsOf(options)
+  let files: DeviceFiles | undefined
+  const early: News[] = []
+  try {
+    const hear = (news: News): unknown => (files ? files.hear(news) : early.push(news))
+    const device = await openDevice(settings.storage, hear)
+    files = new DeviceFiles(device, settings, await device.rows())
+    // Another tab may have changed a row while this one read them.
+    for (const news of early) files.hear(news)
+    return files
+  } catch (error) {
+    throw diskError(error)
+  }
+}
+
+function settingsOf(options: FilesOptions): Settings {
+  const names = ['storage', 'url', 'user', 'peer', 'headers', 'fileBytesMax', 'cacheBytesMax']
+  const reader = new OptionReader('openFiles options', options, names)
+  for (const name of ['storage', 'url', 'user']) reader.text(name, '', 4096, reader.get(name) ?? '')
+  if (reader.get('peer') !== undefined && reader.parts('peer', ['sync']) === undefined)
+    reader.problem('ERR_OPTIONS', 'peer must be a peer')
+  if (!['undefined', 'function'].includes(typeof reader.get('headers')))
+    reader.problem('ERR_OPTIONS', 'headers must be a function')
+  const fileBytesMax = reader.integer('fileBytesMax', 2 ** 30, 1, 2 ** 32 - 2 ** 20)
+  const cacheBytesMax = reader.integer('cacheBytesMax', 2 ** 28, 0, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+  mustBeUser(options.user)
+  return { ...options, fileBytesMax, cacheBytesMax }
+}
+
+class DeviceFiles implements Files {
+  readonly #device: Device
+  readonly #settings: Settings
+  readonly #rows: KnownRows
+  readonly #cache: Cache
+  readonly #deletions: Deletions
+  readonly #lostGrants: LostGrants
+  readonly #fetcher: Fetcher
+  readonly #taken: Work
+  readonly #sender: Sender
+  readonly #closed = new AbortController()
+  /** Aborts at a sign-out, and takes the files off the screen. */
+  readonly #forgotten = new AbortController()
+  readonly #review: Review
+  readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
+  readonly #work = cell(noWork)
+  /** The peer of which these files are a part. */
+  readonly #peer: Peer | undefined
+  readonly #shown = new WeakMap<Row, UnsentFile>()
+  #unsent: readonly Row[]
+  #isRefreshDue = false
+  /** What the sending tab has told last. */
+  #attempt: News | undefined
+  #adding = 0
+  #isForgotten = false
+
+  constructor(device: Device, settings: Settings, stored: readonly Row[]) {
+    this.#device = device
+    this.#settings = settings
+    this.#unsent = unsentOf(stored)
+    this.#show()
+    const rows = (this.#rows = new KnownRows(device, stored, (a, b) => this.#rowChanged(a, b)))
+    const cache = (this.#cache = new Cache(rows, settings))
+    const [remote, closed] = [new Remote(settings, device.put), this.#closed.signal]
+    const announce = (news: News): void => this.#announce(news)
+    const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
+    const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
+    const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
+    const fetcher = (this.#fetcher = new Fetcher(shared))
+    const review = (this.#review = new Review(shared))
+    this.#taken = new Work({ ...shared, fetcher })
+    this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })
+    const { peer } = settings
+    this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
+    if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
+    this.#review.soon()
+    void lostGrants.checkIfDue()
+  }
+
+  #becomePartOf(peer: Peer): void {
+    const { signal } = this.#closed
+    const remove = peer.addPart({
+      kind: 'file',
+      name: this.#settings.storage,
+      work: this.#work,
+      sent: ended => this.#sent(ended),
+      verify: () => this.#verify(),
+      erase: isForced => this.#erase(isForced)
+    })
+    signal.addEventListener('abort', remove)
+    peer.addEventListener('ticket:renewed', () => this.#lostGrants.doubt(), { signal })
+    for (const name of ['ticket:renewed', 'connection:opened'] as const)
+      peer.addEventListener(name, this.#mayBeBack, { signal })
+  }
+
+  /** The network or the login may be back, so nothing waits for the end of its pause. */
+  readonly #mayBeBack = (): void => {
+    this.#review.soon()
+    void this.#lostGrants.checkIfDue()
+    this.#deletions.checkWatched()
+    this.#sender.wake()
+  }
+
+  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
+    return this.#taking(() => this.#taken.add(group, blob, options))
+  }
+
+  copy(file: FileReference, group: string): Promise<FileReference> {
+    return this.#taking(() => this.#taken.copy(file, group))
+  }
+
+  delete(file: { readonly path: string }): Promise<void> {
+    return this.#taking(() => this.#taken.delete(file))
+  }
+
+  url(file: FileReference): string {
+    return fileUrl(this.#settings.url, file)
+  }
+
+  get(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<Blob> {
+    return this.#whileOpen(async () => {
+      const reader = new OptionReader('get options', options, ['signal'])
+      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      reader.finish()
+      const stored = await this.#fetcher.obtain(file, false, this.#untilClosed(signal))
+      const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
+      if (this.#forgotten.signal.aborted) throw closedError()
+      return blob.slice(0, blob.size, file.type)
+    })
+  }
+
+  live(file: FileReference): Live<FileView> {
+    const get = (signal: AbortSignal): Promise<Blob> => this.get(file, { signal })
+    const ends = { closed: this.#closed.signal, forgotten: this.#forgotten.signal }
+    return liveFile(file?.path, get, this.#deletions, ends)
+  }
+
+  keep(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void> {
+    return this.#whileOpen(async () => {
+      const reader = new OptionReader('keep options', options, ['signal'])
+      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      reader.finish()
+      const ended = this.#untilClosed(signal)
+      for (let failures = 0; ; failures++) {
+        try {
+          return void (await this.#fetcher.obtain(file, true, ended))
+        } catch (error) {
+          if (isPassing(failedView(diskError(error)))) await pauseAfter(failures + 1, ended)
+          else if (!this.#closed.signal.aborted) throw error
+        }
+        this.#mustBeOpen()
+      }
+    })
+  }
+
+  release(file: { readonly path: string }): Promise<void> {
+    return this.#whileOpen(async () => {
+      await this.#rows.change(file.path, row => ({ ...row, isKept: false }))
+      await this.#cache.trim()
+    })
+  }
+
+  uploads(): Live<Uploads> {
+    return this.#uploads
+  }
+
+  retry(file: { readonly path: string }): Promise<void> {
+    return this.#whileOpen(() => this.#taken.retry(file).then(() => this.#sender.wake()))
+  }
+
+  discard(file: { readonly path: string }): Promise<void> {
+    return this.#whileOpen(() => this.#taken.discard(file))
+  }
+
+  async forget(options?: { readonly force?: boolean }): Promise<void> {
+    // A program may call this after `peer.forget()`, which has deleted the files.
+    if (this.#isForgotten) return
+    this.#mustBeOpen()
+    const isForced = options?.force === true
+    // A sign-out that the peer's work will stop must not begin by deleting the files.
+    if (!isForced && this.#peer !== undefined && this.#peer.stopped().snapshot() === undefined)
+      await this.#peer.forget({ checkOnly: true })
+    else if (!isForced) await this.#verifyBriefly()
+    await this.#erase(isForced)
+  }
+
+  /** Another tab may have added a file, and the last failure of an upload may be of long ago. */
+  async #verify(): Promise<void> {
+    await this.#rows.reread().catch(() => {})
+    this.#announce({ kind: 'changed' })
+    await this.#review.findAllLost()
+  }
+
+  /** Without a peer, nobody else bounds the wait for a handler that is silent. */
+  async #verifyBriefly(): Promise<void> {
+    const over = new AbortController()
+    await Promise.race([
+      this.#review.findAllLost().catch(() => {}),
+      pause(realSurroundings, verifyMsMax, over.signal)
+    ])
+    over.abort()
+  }
+
+  async #erase(isForced: boolean): Promise<void> {
+    if (this.#isForgotten) return
+    await this.#whileOpen(async () => {
+      await this.#rows.clear(rows => {
+        const files = unsentOf(rows).length + this.#adding
+        if (files > 0 && !isForced)
+          throw new StoreError(
+            'ERR_UNSENT_WRITES',
+            `${files} uploads, copies or deletes of files are unsent. Let them arrive, or pass force: true.`,
+            { details: { total: files, keys: files, files } }
+          )
+      })
+      this.#announce({ kind: 'forgotten' })
+      await this.#sender.ended
+    })
+  }
+
+  /** Resolves when the files that are unsent now have been sent, refused or discarded. */
+  async #sent(signal: AbortSignal): Promise<void> {
+    await this.#review.once()
+    await this.#rows.reread()
+    // A copy may have become a problem with time, and is listed before anything passes it.
+    this.#show()
+    const awaited = new Set(this.#unsent.map(({ path }) => path))
+    const isThrough = (): boolean =>
+      this.#unsent.every(row => !awaited.has(row.path) || waitsForOthers(row, this.#unsent))
+    await until(this.#uploads, isThrough, AbortSignal.any([signal, this.#closed.signal]))
+    if (!this.#isForgotten) this.#mustBeOpen()
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort()
+    // Of a sign-out in another tab, the peer may be the first to hear.
+    if (this.#isForgotten || this.#peer?.stopped().snapshot()?.details['isForgotten'] === true)
+      this.#forgotten.abort()
+    await Promise.all([this.#sender.ended, this.#fetcher.ended()])
+    this.#device.close()
+  }
+
+  hear(news: News): void {
+    if (news.kind === 'deleted') return this.#deletions.heard(news.path)
+    if (news.kind === 'forbidden') return this.#deletions.changed(news.path)
+    // The sender reads the same rows, and tells of a failure.
+    if (news.kind === 'row') return void this.#rows.reread(news.path).catch(() => {})
+    this.#attempt = news
+    if (news.kind === 'forgotten') {
+      this.#unsent = []
+      this.#isForgotten = true
+      void this.close()
+    }
+    if (news.kind === 'changed') {
+      this.#rows.reread().catch(() => {})
+      void this.#lostGrants.checkIfDue()
+      this.#sender.wake()
+    }
+    this.#show()
+  }
+
+  #announce(news: News): void {
+    if (this.#closed.signal.aborted) return
+    this.#device.tell(news)
+    this.hear(news)
+  }
+
+  #rowChanged(before: Row | undefined, after: Row | undefined): void {
+    const { path } = (after ?? before) as Row
+    if (isDeleting(before) !== isDeleting(after)) this.#deletions.changed(path)
+    if (this.#isRefreshDue || (before?.isSent !== false && after?.isSent !== false)) return
+    // Many rows can change at once.
+    this.#isRefreshDue = true
+    queueMicrotask(() => {
+      this.#isRefreshDue = false
+      if (this.#isForgotten) return
+      this.#unsent = unsentOf(this.#rows.all())
+      if (this.#attempt?.kind === 'failed') this.#attempt = undefined
+      this.#show()
+      this.#sender.wake()
+    })
+  }
+
+  #show(): void {
+    const attempt = this.#attempt
+    const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
+    const unsent = this.#unsent.map((row): UnsentFile => {
+      const [{ path, bytes }, refusal] = [row, problemOf(row)]
+      const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
+      // A copy that waits becomes a problem with time, while its row stays the same.
+      if (this.#shown.get(row)?.refusal?.code !== refusal?.code) this.#shown.delete(row)
+      const shown = this.#shown.get(row) ?? {
+        kind,
+        path,
+        bytes,
+        sentBytes: 0,
+        refusal: refusal && errorOf(refusal)
+      }
+      this.#shown.set(row, shown)
+      const isMoving = attempt?.kind === 'progress' && attempt.path === path
+      return isMoving && kind !== 'delete' && !refusal
+        ? { ...shown, sentBytes: attempt.sentBytes }
+        : shown
+    })
+    const error = attempt?.kind === 'failed' ? errorOf(attempt.reason) : undefined
+    const sources = new Set(this.#unsent.flatMap(row => (problemOf(row) ? sourcesOf(row) : [])))
+    const held = this.#unsent.filter(row => isDeleting(row) && sources.has(row.path)).length
+    const counts = { adding: this.#adding, held }
+    this.#work.set(workOfFiles(this, { unsent, error }, counts, this.#work.snapshot()))
+    this.#uploads.set({ unsent, error })
+  }
+
+  /** A call that makes work counts as unsent from its start. */
+  async #taking<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#adding += 1
+    this.#show()
+    try {
+      return await this.#whileOpen(work)
+    } finally {
+      this.#adding -= 1
+      this.#show()
+    }
+  }
+
+  #untilClosed(signal: AbortSignal | undefined): AbortSignal {
+    return AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
+  }
+
+  #mustBeOpen(): void {
+    if (this.#closed.signal.aborted) throw closedError()
+  }
+
+  async #whileOpen<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#mustBeOpen()
+    return work().catch((error: unknown) => Promise.reject(diskError(error)))
+  }
+}

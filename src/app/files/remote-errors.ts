@@ -1,0 +1,71 @@
+/** What a device makes of an answer that is no success. */
+import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
+import { s3CodeOf } from './answers.ts'
+import { missingError } from './reference.ts'
+
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  401: 'ERR_NOT_ADMITTED',
+  403: 'ERR_FORBIDDEN',
+  404: 'ERR_NOT_FOUND',
+  413: 'ERR_VALUE_TOO_LARGE',
+  416: 'ERR_VALUE_MALFORMED',
+  422: 'ERR_VALUE_MALFORMED',
+  507: 'ERR_QUOTA'
+}
+
+/** The fields of a JSON object, and none for any other text. */
+export function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+
+export function errorOf(status: number, text: string): StoreError {
+  const { error: told, isDeleted } = fieldsOf(text)
+  const { message } = Object(told) as { message?: unknown }
+  const error = (words: string, more = {}): StoreError =>
+    new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status, ...more } })
+  if (status === 404 && isDeleted === true) return missingError(true)
+  if (status === 405)
+    return error('The handler does not take this call. Upgrade it, and pass all methods on to it.')
+  if (typeof message === 'string') return error(message.slice(0, 500))
+  if (status === 413)
+    return error(
+      'A proxy before the handler has refused the file with 413. ' +
+        'Raise its limit on bodies, such as client_max_body_size of nginx.',
+      { isOfProxy: true }
+    )
+  // An app's own middleware may refuse with a bare status. A page is a proxy's or a login's.
+  const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
+  return isRefusal
+    ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })
+    : foreignAnswer(status)
+}
+
+/** No answer of S3 is a refusal: a URL may have expired, and the next attempt gets a new one. */
+export function errorOfS3(status: number, text: string): StoreError {
+  const code = s3CodeOf(text)
+  if (code === 'NoSuchKey') return missingError(false)
+  if (code === 'InvalidRange') return otherSize()
+  if (code === undefined && status !== 413 && status !== 501) return foreignAnswer(status)
+  const message =
+    status === 501
+      ? 'S3 answered 501. Files need a server that knows the header If-None-Match.'
+      : code === undefined
+        ? 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
+        : `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
+  return new StoreError('ERR_NETWORK', message, { details: { status } })
+}
+
+export function foreignAnswer(status: number): StoreError {
+  const message =
+    `Something else than the storage of files has answered, with ${status}. ` +
+    'If that lasts, check url, the login and the proxy.'
+  return new StoreError('ERR_NETWORK', message, { details: { status } })
+}
+
+export function otherSize(): StoreError {
+  return new StoreError('ERR_VALUE_MALFORMED', 'The stored file has another size.')
+}

@@ -1,0 +1,316 @@
+/**
+ * A device's requests to the handler and the storage. A device asks before it uploads, so a file
+ * that is refused, or is stored already, costs no bytes, and one that has broken off goes on.
+ */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { isLedAway, mediaTypeOf, shortText } from './answers.ts'
+import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
+import { segmentOfUser } from './reference.ts'
+import { errorOf, errorOfS3, fieldsOf, foreignAnswer, otherSize } from './remote-errors.ts'
+import type { FilesOptions } from './types.ts'
+
+/** What the storage has of a file. A file with the mark of a delete counts as stored. */
+export interface FileState {
+  readonly isStored: boolean
+  readonly isDeleted?: boolean
+  /** The device's user may not read the file. `isStored` is then told only of the user's own. */
+  readonly isForbidden?: boolean
+}
+
+/** The handler's answer to `POST`. Without `url` and `parts`, the bytes go to the handler itself. */
+export interface Permit extends FileState {
+  readonly url?: string
+  readonly headers?: Record<string, string>
+  /** How many bytes the storage has. Without it, the storage takes only the whole file. */
+  readonly offset?: number
+  readonly parts?: readonly SignedPart[]
+}
+
+/** A part of a file, and the URL of S3 that takes it. */
+export interface SignedPart {
+  readonly url: string
+  readonly offset: number
+  readonly bytes: number
+}
+
+export const tusHeaders = {
+  'tus-resumable': '1.0.0',
+  'content-type': 'application/offset+octet-stream'
+} as const
+/** With the blob's own type, a parser such as `express.json` would take the body. */
+const plainHeaders = { 'content-type': 'application/octet-stream' }
+
+/** A request ends when no byte has moved for so long. */
+const silenceMs = 60_000
+/** The first part is what nginx takes unless it is told otherwise. */
+const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
+/** A permit has the signed URLs of some parts. */
+const permitBytesMax = 256 * 1024
+
+/**
+ * By the peer of a session, which hears of each failed request: its login may have ended. It gives
+ * the error with which the request fails.
+ */
+export const failureListeners: WeakMap<object, (error: StoreError) => Promise<StoreError>> =
+  new WeakMap()
+
+export class Remote {
+  readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>
+  readonly #put: Device['put']
+  /**
+   * A proxy passes a request on only when it has all of it, so a break costs the part that is under
+   * way. A part therefore has a quarter of the bytes that have been sent since the last break.
+   */
+  #unbrokenBytes = 4 * partBytes.first
+  #partBytesMax = partBytesMax
+
+  constructor(
+    options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>,
+    put: Device['put']
+  ) {
+    this.#options = options
+    this.#put = put
+  }
+
+  /** Whether the storage has a file of this user. */
+  ask(row: Row, ended: AbortSignal): Promise<Permit> {
+    return this.#permit('POST', this.#uploadUrl(row), ended)
+  }
+
+  /** Like `ask`, before an upload that may be sent in parts. */
+  announce(row: Row, ended: AbortSignal): Promise<Permit> {
+    return this.#permit('POST', `${this.#uploadUrl(row)}&upload`, ended)
+  }
+
+  /** Like `ask`, for a file of any user. */
+  state(path: string, ended: AbortSignal): Promise<FileState> {
+    return this.#permit('POST', `${this.#urlOf(path)}?state`, ended)
+  }
+
+  /** Like `state`, and tells whether the device's user may still have the file. */
+  stateForUser(path: string, ended: AbortSignal): Promise<FileState> {
+    const user = segmentOfUser(this.#options.user)
+    return this.#permit('POST', `${this.#urlOf(path)}?state&user=${user}`, ended)
+  }
+
+  /** A handler that knows no copies answers that the file is not stored. */
+  copy(row: Row, ended: AbortSignal): Promise<FileState> {
+    return this.#permit('POST', `${this.#uploadUrl(row)}&from=${row.from ?? ''}`, ended)
+  }
+
+  async delete(path: string, ended: AbortSignal): Promise<FileState> {
+    const state = await this.#permit('DELETE', this.#urlOf(path), ended)
+    if (state.isDeleted !== true) throw foreignAnswer(200)
+    return state
+  }
+
+  /** Frees the room of an upload at once. The handler does so later in any case. */
+  abandon(path: string, ended: AbortSignal): void {
+    const url = `${this.#urlOf(path)}?upload`
+    this.#watched(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
+      () => {}
+    )
+  }
+
+  /** Goes on at once after each break, for as long as the storage gets further. */
+  async upload(
+    row: Row,
+    blob: Blob,
+    first: Permit,
+    ended: AbortSignal,
+    onProgress: (sentBytes: number) => void
+  ): Promise<FileState> {
+    let permit = first
+    while (!permit.isStored) {
+      const { offset = 0 } = permit
+      let failure = new StoreError(
+        'ERR_NETWORK',
+        'The upload was answered, but the storage lacks it.'
+      )
+      try {
+        await this.#send(row, blob, permit, ended, onProgress)
+      } catch (error) {
+        if (!isStoreError(error) || error.code !== 'ERR_NETWORK') throw error
+        this.#unbrokenBytes = 0
+        if (permit.offset === undefined) throw error
+        failure = error
+      }
+      // The device may drop its only copy next, and a login page also answers 200.
+      permit = await this.announce(row, ended)
+      if (!permit.isStored && (permit.offset ?? 0) <= offset) throw failure
+    }
+    return permit
+  }
+
+  /** Gives the bytes from `offset` on, and none of an answer that is not the file. */
+  download(
+    file: { readonly path: string; readonly bytes: number; readonly offset: number },
+    ended: AbortSignal,
+    onPart: (part: Uint8Array<ArrayBuffer>) => Promise<void>
+  ): Promise<void> {
+    return this.#watched(ended, async (signal, moved) => {
+      const { bytes, offset } = file
+      const response = await this.#open(file.path, offset, signal)
+      const [type, { status, headers }] = [mediaTypeOf(response), response]
+      // A server may ignore the range, and send the whole file.
+      let position = status === 206 ? offset : 0
+      const stated = position + Number(headers.get('content-length') ?? Number.NaN)
+      const isRange = headers.get('content-range')?.startsWith(`bytes ${position}-`) !== false
+      const isFile = type.endsWith('/octet-stream') || (stated === bytes && type !== 'text/html')
+      if (!isFile || !isRange) throw foreignAnswer(status)
+      const reader = response.body?.getReader()
+      for (let part = await reader?.read(); part?.value; part = await reader?.read()) {
+        signal.throwIfAborted()
+        moved()
+        const fresh = part.value.subarray(Math.max(offset - position, 0))
+        position += part.value.length
+        if (position > bytes) throw otherSize()
+        await onPart(fresh)
+      }
+      // A proxy can end a cut answer as if it were whole. Only a stated length tells them apart.
+      if (position < bytes)
+        throw position === stated ? otherSize() : new Error('The download broke off.')
+    })
+  }
+
+  async #open(path: string, offset: number, signal: AbortSignal): Promise<Response> {
+    const headers = offset > 0 ? { range: `bytes=${offset}-` } : {}
+    const response = await this.#fetch('GET', this.#urlOf(path), signal, headers)
+    if (mediaTypeOf(response) !== 'application/json') return response
+    const { url } = fieldsOf(await shortText(response))
+    if (typeof url !== 'string') throw foreignAnswer(response.status)
+    const ofS3 = await fetch(url, { signal, cache: 'no-store', headers }).catch(
+      (error: unknown) => {
+        if (offset === 0) throw error
+        // The CORS settings of a bucket may not allow the range.
+        return fetch(url, { signal, cache: 'no-store' })
+      }
+    )
+    if (!ofS3.ok) throw errorOfS3(ofS3.status, await shortText(ofS3))
+    return ofS3
+  }
+
+  /** Sends all that the permit allows. */
+  async #send(
+    row: Row,
+    blob: Blob,
+    permit: Permit,
+    ended: AbortSignal,
+    onProgress: (sentBytes: number) => void
+  ): Promise<void> {
+    let sent = permit.offset ?? 0
+    const put = async (url: string | undefined, body: Blob, given: Upload['headers']) => {
+      const status = await this.#watched(ended, async (signal, moved) => {
+        const isToHandler = url === undefined
+        const answer = await this.#put({
+          url: url ?? `${this.#uploadUrl(row)}&upload`,
+          headers: { ...(isToHandler && (await this.#options.headers?.())), ...given },
+          withCookies: isToHandler,
+          blob: body,
+          signal,
+          onProgress: sentBytes => {
+            moved()
+            onProgress(sent + sentBytes)
+          }
+        })
+        if (answer.status < 300) return answer.status
+        throw (isToHandler ? errorOf : errorOfS3)(answer.status, answer.text)
+      })
+      sent += body.size
+      this.#unbrokenBytes += body.size
+      return status
+    }
+    for (const { url, offset, bytes } of permit.parts ?? [])
+      await put(url, blob.slice(offset, offset + bytes), plainHeaders)
+    if (permit.parts !== undefined) return
+    if (permit.offset === undefined)
+      return void (await put(permit.url, blob, { ...permit.headers, ...plainHeaders }))
+    do {
+      const wanted = Math.max(Math.floor(this.#unbrokenBytes / 4), partBytes.least)
+      const part = blob.slice(sent, sent + Math.min(wanted, this.#partBytesMax))
+      const isWhole = part.size === blob.size
+      const headers = isWhole
+        ? plainHeaders
+        : { ...tusHeaders, 'x-http-method-override': 'PATCH', 'upload-offset': `${sent}` }
+      const status = await put(undefined, part, headers).catch((error: unknown) =>
+        this.#partFailed(error, part.size)
+      )
+      if (status !== undefined && status !== (isWhole ? 200 : 204)) throw foreignAnswer(status)
+      if (status === 200) return
+    } while (sent < blob.size)
+  }
+
+  /** Returns if the limit of a proxy can be met with smaller parts. */
+  #partFailed(error: unknown, bytes: number): undefined {
+    if (!isStoreError(error) || error.details['isOfProxy'] !== true || bytes <= partBytes.least)
+      throw error
+    this.#partBytesMax = Math.max(Math.floor(bytes / 2), partBytes.least)
+    return undefined
+  }
+
+  #permit(method: string, url: string, ended: AbortSignal): Promise<Permit> {
+    return this.#watched(ended, async signal => {
+      const response = await this.#fetch(method, url, signal)
+      const permit = fieldsOf(await shortText(response, permitBytesMax))
+      if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
+      return permit as unknown as Permit
+    })
+  }
+
+  #urlOf(path: string): string {
+    return `${this.#options.url.replace(/\/$/, '')}/${path}`
+  }
+
+  #uploadUrl({ path, bytes, hash }: Row): string {
+    return `${this.#urlOf(path)}?bytes=${bytes}&hash=${hash}`
+  }
+
+  async #fetch(method: string, url: string, signal: AbortSignal, more = {}): Promise<Response> {
+    const headers = { ...(await this.#options.headers?.()), ...more }
+    // Whatever a proxy says of caching, the browser must keep no copy that outlasts a sign-out.
+    const init = { method, headers, signal, credentials: 'include', cache: 'no-store' } as const
+    const response = await fetch(url, init)
+    if (mediaTypeOf(response) === 'text/html' && isLedAway(response, url))
+      throw new StoreError('ERR_NOT_ADMITTED', 'The request for the file was led to a login page.')
+    if (!response.ok) throw errorOf(response.status, await shortText(response))
+    return response
+  }
+
+  readonly #watched: typeof watched = (ended, request) =>
+    watched(ended, request).catch(async (error: unknown) => {
+      const { peer } = this.#options
+      const listener = peer && failureListeners.get(peer)
+      throw listener !== undefined && isStoreError(error) ? await listener(error) : error
+    })
+}
+
+/** Ends a request that stands still, and gives every failure a code. */
+async function watched<Result>(
+  ended: AbortSignal,
+  request: (signal: AbortSignal, moved: () => void) => Promise<Result>
+): Promise<Result> {
+  const silent = new AbortController()
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const moved = (): void => {
+    clearTimeout(timer)
+    if (!silent.signal.aborted) timer = setTimeout(() => silent.abort(), silenceMs)
+  }
+  moved()
+  try {
+    const signal = AbortSignal.any([ended, silent.signal])
+    signal.throwIfAborted()
+    // The app's `headers` heeds no signal, and may wait for a token that never comes.
+    return await new Promise<Result>((resolve, reject) => {
+      signal.addEventListener('abort', () => reject(signal.reason as Error))
+      request(signal, moved).then(resolve, reject)
+    })
+  } catch (cause) {
+    if (isStoreError(cause)) throw cause
+    if (ended.aborted) throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')
+    const message = 'The storage of files cannot be reached. Check the connection, url and CORS.'
+    throw new StoreError('ERR_NETWORK', message, { cause })
+  } finally {
+    clearTimeout(timer)
+    silent.abort()
+  }
+}

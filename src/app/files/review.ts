@@ -1,0 +1,175 @@
+/**
+ * Neither "refused" nor "sent" is final for a file. A new login may bring the grant that it lacked,
+ * and a storage that was restored from a backup may have lost it. So the device asks again. The same
+ * holds for a copy, and for the mark of a delete.
+ *
+ * A restore loses the files that came last. It is enough to go back from the newest file to the
+ * first one that is there, if that is also done after each upload. A file whose answer was lost may
+ * have arrived long before the device heard of it, so the search goes on past such a file.
+ */
+import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import type { Deletions } from './deletions.ts'
+import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './device.ts'
+import type { KnownRows } from './known-rows.ts'
+import type { FileState, Remote } from './remote.ts'
+
+/** After so many failures, the review waits for its next cause. */
+const attemptsMax = 8
+const askedAtOnce = 6
+
+export const backoff = { firstMs: 400, longestMs: 15_000 } as const
+
+export interface Reviewing {
+  readonly rows: KnownRows
+  readonly remote: Remote
+  readonly deletions: Deletions
+  readonly closed: AbortSignal
+}
+
+type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
+
+export class Review {
+  readonly #parts: Reviewing
+  /** Sent files that the handler would not answer for. Later uploads hide them from the search. */
+  readonly #unanswered = new Set<string>()
+  #attemptsLeft = 0
+  #woken: AbortController | undefined
+
+  constructor(parts: Reviewing) {
+    this.#parts = parts
+    parts.closed.addEventListener('abort', () => this.#woken?.abort())
+  }
+
+  /** The files have opened, or the device has a new connection or a new ticket. */
+  readonly soon = (): void => {
+    this.#attemptsLeft = attemptsMax
+    if (this.#woken === undefined) void this.#run()
+    else this.#woken.abort()
+  }
+
+  /** Resolves to false if the handler could not be asked. */
+  once(): Promise<boolean> {
+    return Promise.all([this.#findGranted(), this.findLost().then(() => this.#askAgain())]).then(
+      () => true,
+      () => false
+    )
+  }
+
+  /** Resolves to a `sentAt` that sorts behind those of all files so far. */
+  async findLost(): Promise<number> {
+    const recent = await this.#recent()
+    await this.#checkAll(recent, 1, 'stored')
+    return Math.max(Date.now(), (recent[0]?.sentAt ?? 0) + 1)
+  }
+
+  /** For a sign-out, which must not rely on the order in which a backup has copied the files. */
+  async findAllLost(): Promise<void> {
+    await this.#checkAll(await this.#recent(), askedAtOnce)
+  }
+
+  /** After a restore, a team's grant may come back only when its founding has run again. */
+  async #askAgain(): Promise<void> {
+    if (this.#unanswered.size === 0) return
+    const rows = (await this.#recent()).filter(({ path }) => this.#unanswered.has(path))
+    await this.#checkAll(rows, 1)
+  }
+
+  async #run(): Promise<void> {
+    for (let failures = 1; this.#attemptsLeft > 0 && !this.#parts.closed.aborted; failures++) {
+      const { signal } = (this.#woken = new AbortController())
+      this.#attemptsLeft -= 1
+      if ((await this.once()) && !signal.aborted) break
+      await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+    }
+    this.#woken = undefined
+  }
+
+  /** The files that this device has sent lately and still has, newest first. */
+  async #recent(): Promise<readonly Row[]> {
+    const sinceMs = Date.now() - recentMs
+    return (await this.#parts.rows.current())
+      .filter(({ isSent, sentAt = -Infinity }) => isSent && sentAt > sinceMs)
+      .sort((a, b) => (b.sentAt ?? 0) - (a.sentAt ?? 0))
+  }
+
+  async #checkAll(recent: readonly Row[], askers: number, last?: Finding): Promise<void> {
+    // The askers share one iterator.
+    const [rows, withoutGrant, lostDeletes] = [recent.values(), new Set<string>(), [] as Row[]]
+    const ask = async (): Promise<void> => {
+      for (const row of rows) {
+        const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
+        if (finding === 'no grant') this.#unanswered.add(row.path)
+        else this.#unanswered.delete(row.path)
+        if (finding === last && row.isUndated !== true) return
+        if (finding === 'missing' && isDelete(row)) lostDeletes.push(row)
+        else if (finding === 'missing') await this.#sendAgain(row)
+      }
+    }
+    await Promise.all(Array.from({ length: askers }, ask))
+    // A delete must find the lost copies of its file unsent, to wait for them.
+    for (const row of lostDeletes) await this.#sendAgain(row)
+  }
+
+  #sendAgain(sent: Row): Promise<void> {
+    return this.#parts.rows.change(sent.path, row =>
+      row.sentAt === sent.sentAt ? { ...row, isSent: false, usedAt: row.sentAt ?? 0 } : row
+    )
+  }
+
+  /** A refusal stays listed while the handler is asked, so that it does not flicker. */
+  async #findGranted(): Promise<void> {
+    const { rows, remote, closed } = this.#parts
+    const [all, withoutGrant] = [await rows.current(), new Set<string>()]
+    for (const refused of all) {
+      // A tab of release 0.3.0 takes a copy without bytes for a file whose bytes are lost.
+      const isMistaken = refused.kind === 'copy' && refused.refusal?.code === 'ERR_IO'
+      if (refused.refusal?.code !== 'ERR_FORBIDDEN' && !isMistaken) continue
+      if (isDelete(refused) && all.some(row => isUnsentCopyOf(refused, row))) continue
+      // A delete and a copy need more than the grant of their group, so only trying tells.
+      const finding = await (refused.kind === undefined
+        ? this.#ask(refused, withoutGrant, () => remote.ask(refused, closed))
+        : this.#ask(refused, new Set(), () =>
+            isDelete(refused) ? remote.delete(refused.path, closed) : remote.copy(refused, closed)
+          ))
+      if (finding !== 'no grant' && finding !== 'deleted')
+        await rows.change(refused.path, row => ({ ...row, refusal: undefined }))
+    }
+  }
+
+  async #stateOf(row: Row): Promise<FileState> {
+    const { remote, closed } = this.#parts
+    // The team may have gone with the file. Sent again, that is refused, and so listed.
+    if (!isDelete(row))
+      return remote.ask(row, closed).catch((error: unknown) => {
+        if (diskError(error).code !== 'ERR_FORBIDDEN') throw error
+        return remote.stateForUser(row.path, closed)
+      })
+    return { isStored: (await remote.state(row.path, closed)).isDeleted === true }
+  }
+
+  /** A grant covers a group, so one refusal answers for all files of that group. */
+  async #ask(
+    row: Row,
+    withoutGrant: Set<string>,
+    request: () => Promise<FileState>
+  ): Promise<Finding> {
+    const group = row.path.slice(0, row.path.lastIndexOf('/'))
+    if (withoutGrant.has(group)) return 'no grant'
+    try {
+      const { isStored, isDeleted } = await request()
+      if (isDeleted !== true || isDelete(row)) return isStored ? 'stored' : 'missing'
+      await this.#parts.deletions.learned(row.path)
+      return 'deleted'
+    } catch (error) {
+      const { code, details } = diskError(error)
+      // A handler of release 0.3.0 knows no deletes.
+      if (isDelete(row) && details['status'] === 400) return 'unknown'
+      // The handler looks at the user's room, and at a source, only for a file that it lacks.
+      if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
+      if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'
+      if (code !== 'ERR_FORBIDDEN') throw error
+      withoutGrant.add(group)
+      return 'no grant'
+    }
+  }
+}

@@ -1,0 +1,270 @@
+/** Sends the unsent uploads, copies and deletes, oldest first and one at a time, in one tab. */
+import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
+import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { until } from '../../store/support/live.ts'
+import type { Cache } from './cache.ts'
+import type { Deletions } from './deletions.ts'
+import { diskError, isDelete, isUnsentCopyOf, type Device, type News, type Row } from './device.ts'
+import type { KnownRows } from './known-rows.ts'
+import { hashOf } from './pieces.ts'
+import { isDeletedError } from './reference.ts'
+import type { FileState, Remote } from './remote.ts'
+import { backoff, type Review } from './review.ts'
+import type { FilesOptions } from './types.ts'
+
+/** Trying again does not mend these. A login that has expired is not among them. */
+const REFUSALS: readonly ErrorCode[] = [
+  'ERR_FORBIDDEN',
+  'ERR_VALUE_TOO_LARGE',
+  'ERR_VALUE_MALFORMED',
+  'ERR_QUOTA',
+  'ERR_IO'
+]
+/** Files still arrive while the cluster is down. */
+const writesWaitMs = 30_000
+const attemptsInARow = 3
+
+export interface Sending {
+  readonly device: Pick<Device, 'alone'>
+  readonly rows: KnownRows
+  readonly cache: Cache
+  readonly remote: Remote
+  readonly review: Review
+  readonly deletions: Deletions
+  readonly peer: FilesOptions['peer']
+  readonly closed: AbortSignal
+  readonly announce: (news: News) => void
+}
+
+/** `wasStored` is set if the storage had the file before this attempt. */
+type Sent = FileState & { readonly wasStored?: true }
+
+export class Sender {
+  readonly ended: Promise<void>
+  readonly #parts: Sending
+  #woken = new AbortController()
+  #failures = 0
+  #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
+  /** How far the last upload had come. */
+  #reached = { path: '', offset: 0 }
+
+  constructor(parts: Sending) {
+    this.#parts = parts
+    parts.closed.addEventListener('abort', () => this.wake())
+    this.ended = this.#run()
+  }
+
+  wake(): void {
+    this.#woken.abort()
+    const { row, discarded } = this.#sending ?? {}
+    if (row !== undefined && !isSameWork(row, this.#parts.rows.get(row.path))) discarded?.abort()
+  }
+
+  async #run(): Promise<void> {
+    const { device, closed, announce } = this.#parts
+    while (!closed.aborted) {
+      const { signal } = (this.#woken = new AbortController())
+      try {
+        await device.alone(stolen => this.#sendAll(AbortSignal.any([closed, stolen])), closed)
+        if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
+      } catch (error) {
+        const { code, message } = diskError(error)
+        announce({ kind: 'failed', reason: { code, message } })
+        await pauseAfter(++this.#failures, signal)
+      }
+    }
+  }
+
+  async #sendAll(over: AbortSignal): Promise<void> {
+    const { rows } = this.#parts
+    const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
+    const turn = Math.floor(this.#failures / attemptsInARow)
+    try {
+      await this.#sendEach(waiting, over)
+    } catch (error) {
+      // A proxy may cut off every upload of one large file, which must not hold up the others. The
+      // oldest is tried first all the same, so that a device that was offline keeps its order.
+      const others = waiting.slice(1)
+      const hasTriedAll = diskError(error).code === 'ERR_NOT_FOUND'
+      if (turn > 0 && others.length > 0 && !hasTriedAll && !over.aborted)
+        await this.#sendEach(others.slice((turn - 1) % others.length), over)
+      throw error
+    }
+  }
+
+  async #sendEach(waiting: readonly Row[], over: AbortSignal): Promise<void> {
+    let lacking: StoreError | undefined
+    for (const row of waiting) {
+      if (this.#isHeld(row)) continue
+      const result = await this.#send(row, over).catch(diskError)
+      if (!(result instanceof StoreError)) await this.#sent(row, result)
+      else if (!(await this.#isRefused(row, result))) {
+        lacking = result
+        continue
+      }
+      this.#failures = 0
+    }
+    if (lacking !== undefined) throw lacking
+  }
+
+  /** A delete waits for the copies of its file, and a copy for this device's upload of its source. */
+  #isHeld(row: Row): boolean {
+    const { rows } = this.#parts
+    if (isDelete(row)) return rows.all().some(other => isUnsentCopyOf(row, other))
+    const source = rows.get(row.from ?? '')
+    return source?.isSent === false && source.kind === undefined && source.refusal === undefined
+  }
+
+  /** False for a copy that waits for its source. Any other error that will pass is thrown. */
+  async #isRefused(row: Row, error: StoreError): Promise<boolean> {
+    const { code, message } = error
+    if (REFUSALS.includes(code) || (row.from !== undefined && isDeletedError(error))) {
+      await this.#change(row, { refusal: { code, message }, isWaiting: undefined })
+      return true
+    }
+    if (code !== 'ERR_NOT_FOUND' || row.kind !== 'copy') throw error
+    const [from, ...earlierSources] = row.earlierSources ?? []
+    if (from !== undefined) await this.#change(row, { from, earlierSources })
+    else if (row.isWaiting !== true) await this.#change(row, { isWaiting: true })
+    return false
+  }
+
+  /** Without a state, the work was discarded, or another tab has sent it. */
+  async #sent(row: Row, state: Sent | undefined): Promise<void> {
+    const { rows, cache, review, deletions } = this.#parts
+    if (state === undefined) return rows.reread(row.path)
+    if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
+    // A restore has taken the file and its mark, and another device may send the file again. Only a
+    // user with the grant gets a new mark.
+    if (!state.isStored && row.sentAt !== undefined) {
+      const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
+      return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
+    }
+    // The storage never had the file, and has made no mark that a restore could lose.
+    if (!state.isStored)
+      return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
+    if (isDelete(row))
+      for (const { path, refusal } of rows.all())
+        if (refusal?.code === 'ERR_QUOTA')
+          await rows.change(path, now => ({ ...now, refusal: undefined }))
+    const isUndated = state.wasStored === true || this.#failures > 0 || undefined
+    const sentAt = await review.findLost()
+    await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
+    await cache.trim()
+  }
+
+  #change(row: Row, fields: Partial<Row>): Promise<void> {
+    return this.#parts.rows.change(row.path, now =>
+      isSameWork(row, now) ? { ...now, ...fields } : now
+    )
+  }
+
+  async #send(listed: Row, over: AbortSignal): Promise<Sent | undefined> {
+    const { rows, remote } = this.#parts
+    const discarded = new AbortController()
+    const ended = AbortSignal.any([over, discarded.signal])
+    this.#sending = { row: listed, discarded }
+    try {
+      const found = await rows.read(listed.path)
+      if (found === undefined || !isSameWork(listed, found.row) || found.row.isSent)
+        return undefined
+      const { row, blob } = found
+      if (row.refusal !== undefined) return undefined
+      if (isDelete(row)) {
+        // Other users get the entry without the file first.
+        await this.#afterWrites(ended)
+        return await remote.delete(row.path, ended)
+      }
+      const copied = row.from === undefined ? undefined : await this.#copy(row, ended)
+      return copied ?? (await this.#upload(row, blob, ended))
+    } catch (error) {
+      if (!discarded.signal.aborted) throw error
+      return undefined
+    } finally {
+      this.#sending = undefined
+    }
+  }
+
+  /** `undefined` if the storage cannot make the copy, and the device has the bytes for it. */
+  async #copy(row: Row, ended: AbortSignal): Promise<FileState | undefined> {
+    const hasBytes = row.kind === undefined
+    try {
+      const state = await this.#parts.remote.copy(row, ended)
+      if (state.isStored) return state
+    } catch (thrown) {
+      const error = diskError(thrown)
+      // What somebody has deleted does not come back as a copy, unless that copy was there before.
+      const isErased = isDeletedError(error) && row.sentAt === undefined
+      if (!hasBytes || isErased || !['ERR_NOT_FOUND', 'ERR_FORBIDDEN'].includes(error.code))
+        throw error
+    }
+    if (hasBytes) return undefined
+    throw new StoreError('ERR_NOT_FOUND', 'The handler makes no copies. Upgrade it.')
+  }
+
+  async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<Sent> {
+    const { remote, announce } = this.#parts
+    const permit = await remote.announce(row, ended)
+    if (permit.isStored) return { ...permit, wasStored: true }
+    const [{ path }, { offset = 0 }] = [row, permit]
+    // On a link that keeps dropping, the pauses must not grow while the file gets further.
+    if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
+    this.#reached = { path, offset }
+    await mustBeReadable(row, blob)
+    await this.#afterWrites(ended)
+    try {
+      return await remote.upload(row, blob, permit, ended, sentBytes =>
+        announce({ kind: 'progress', path, sentBytes })
+      )
+    } catch (cause) {
+      if (diskError(cause).code !== 'ERR_VALUE_MALFORMED' || (await hashOf(blob)) !== row.hash)
+        throw cause
+      throw new StoreError('ERR_NETWORK', 'The file was damaged on its way, and is sent again.', {
+        cause
+      })
+    }
+  }
+
+  /** On a thin link, one photo would hold up all edits. */
+  async #afterWrites(ended: AbortSignal): Promise<void> {
+    const { peer } = this.#parts
+    if (peer === undefined) return
+    const over = new AbortController()
+    const signal = AbortSignal.any([over.signal, ended])
+    await Promise.race([
+      // An action may be waiting for this very file, and the sync state counts that action.
+      'sent' in peer
+        ? peer.sent({ exceptActions: true, signal }).catch(() => undefined)
+        : until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),
+      pause(realSurroundings, writesWaitMs, signal)
+    ])
+    over.abort()
+  }
+}
+
+/**
+ * A cleaning program can delete the file that holds a blob. Its upload would then look like a
+ * broken network, for good.
+ */
+async function mustBeReadable({ bytes }: Row, blob: Blob): Promise<void> {
+  const last = await blob
+    .slice(-1)
+    .arrayBuffer()
+    .catch(() => undefined)
+  if (last === undefined || blob.size !== bytes)
+    throw new StoreError('ERR_IO', 'The bytes are no longer on this device. Add the file again.')
+}
+
+/** A delete takes the place of its file's row. */
+function isSameWork(row: Row, now: Row | undefined): boolean {
+  return now !== undefined && isDelete(row) === isDelete(now)
+}
+
+export function unsentOf(rows: readonly Row[]): Row[] {
+  return rows.filter(row => !row.isSent).sort((a, b) => a.usedAt - b.usedAt)
+}
+
+/** Waits after the failure with this number, from 1. */
+export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
+  return pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+}

@@ -1,0 +1,175 @@
+/** Gives files, with the conditions and the ranges of RFC 9110, and bounds the open answers. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { Refusal } from '../../http/failures.ts'
+import { DownloadTurns, type Reader, type Turn } from './download-turns.ts'
+import type { StoredFiles } from './stored-files.ts'
+import { wraps } from './wrapped-storage.ts'
+
+export const plainType = 'application/octet-stream'
+
+export class Downloads {
+  readonly #files: StoredFiles
+  readonly #silenceMs: number
+  readonly #turns: DownloadTurns
+
+  constructor(files: StoredFiles, silenceMs: number) {
+    this.#files = files
+    this.#silenceMs = silenceMs
+    this.#turns = new DownloadTurns(silenceMs)
+  }
+
+  /** What a device gets: the bytes, or the URL at which S3 has them. */
+  async forDevice(request: Request, path: string, reader: string): Promise<Response> {
+    const { storage } = this.#files
+    const headers = { 'content-type': plainType }
+    const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
+    if (storage.extended !== undefined && (request.method === 'HEAD' || isDirect))
+      return this.serve(request, path, reader, headers)
+    // A download that waits must not hold its file open.
+    const turn = await this.#turns.take(reader, request)
+    let found: ReadableStream<Uint8Array> | URL | undefined
+    try {
+      found = await this.#files.read(path)
+      // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
+      if (found instanceof URL) return (turn.end(), Response.json({ url: found.href }))
+      // A device goes on where its download broke off, and `read` always begins at the start.
+      const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
+      const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
+      const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))
+      const body = watched(wanted, request.signal, this.#silenceMs, turn)
+      if (range === undefined) return new Response(body, { headers })
+      const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
+      return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
+    } catch (error) {
+      turn.end()
+      if (!(found instanceof URL)) await found?.cancel().catch(() => {})
+      throw error
+    }
+  }
+
+  async serve(
+    request: Request,
+    path: string,
+    reader: Reader,
+    given: Readonly<Record<string, string>>
+  ): Promise<Response> {
+    const bytes = await this.#files.sizeOf(path)
+    await this.#files.mustBeGiven(path)
+    const etag = etagOf(path)
+    const headers = new Headers({ ...given, etag, 'accept-ranges': 'bytes' })
+    if (names(request.headers.get('if-match'), [etag]) === false)
+      throw new Refusal(412, 'ERR_CONFLICT', 'The file has another ETag than If-Match names.')
+    if (names(request.headers.get('if-none-match'), [etag, `W/${etag}`]) === true)
+      return new Response(null, { status: 304, headers })
+    const range = rangeOf(request, etag, bytes)
+    const [start, end] = range ?? [0, bytes]
+    headers.set('content-length', `${end - start}`)
+    if (range !== undefined) headers.set('content-range', `bytes ${start}-${end - 1}/${bytes}`)
+    const read = (): Promise<ReadableStream<Uint8Array>> =>
+      this.#files.extended.readRange(path, start, end)
+    const isEmpty = request.method === 'HEAD' || bytes === 0
+    const body = isEmpty ? null : await this.#bounded(request, reader, read)
+    return new Response(body, { status: range === undefined ? 200 : 206, headers })
+  }
+
+  /** Has a turn while the stream is open, and ends it when its client leaves or stops reading. */
+  async #bounded(
+    request: Request,
+    reader: Reader,
+    open: () => Promise<ReadableStream<Uint8Array>>
+  ): Promise<ReadableStream<Uint8Array>> {
+    const turn = await this.#turns.take(reader, request)
+    try {
+      return watched(await open(), request.signal, this.#silenceMs, turn)
+    } catch (error) {
+      turn.end()
+      throw error
+    }
+  }
+}
+
+/** A path never has other bytes, so its id is a strong validator. */
+const etagOf = (path: string): string => `"${path.slice(-32)}"`
+
+function slicing(start: number, end: number): TransformStream<Uint8Array, Uint8Array> {
+  let position = 0
+  return new TransformStream({
+    transform: (part, controller) => {
+      const wanted = part.subarray(Math.max(start - position, 0), end - position)
+      position += part.length
+      if (wanted.length > 0) controller.enqueue(wanted)
+      if (position >= end) controller.terminate()
+    }
+  })
+}
+
+/** `undefined` without the header. */
+function names(header: string | null, tags: readonly string[]): boolean | undefined {
+  return header?.split(',').some(tag => tag.trim() === '*' || tags.includes(tag.trim()))
+}
+
+/** From and up to which byte. A server may ignore a range that is malformed, and several ranges. */
+function rangeOf(
+  { method, headers }: Request,
+  etag: string,
+  bytes: number
+): readonly [start: number, end: number] | undefined {
+  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(headers.get('range') ?? '') ?? []
+  const isMalformed = first === '' ? last === '' : last !== '' && Number(last) < Number(first)
+  const isOfOther = (headers.get('if-range') ?? etag) !== etag
+  if (method !== 'GET' || isMalformed || isOfOther || bytes === 0) return undefined
+  const start = first === '' ? Math.max(bytes - Number(last), 0) : Number(first)
+  if (start >= bytes)
+    throw new Refusal(416, 'ERR_USAGE', `The file has ${bytes} bytes.`, {
+      'content-range': `bytes */${bytes}`
+    })
+  return [start, first === '' || last === '' ? bytes : Math.min(Number(last) + 1, bytes)]
+}
+
+function watched(
+  source: ReadableStream<Uint8Array>,
+  left: AbortSignal,
+  silenceMs: number,
+  turn: Turn
+): ReadableStream<Uint8Array> {
+  const [parts, ended] = [source.getReader(), new AbortController()]
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const end = (): void => {
+    if (ended.signal.aborted) return
+    ended.abort()
+    clearTimeout(timer)
+    parts.cancel().catch(() => {})
+    turn.end()
+  }
+  // Unlike `close` and `enqueue`, `error` does nothing to a stream that is over.
+  const fail = (controller: ReadableStreamDefaultController, error?: unknown): void => {
+    end()
+    controller.error(error ?? new StoreError('ERR_ABORTED', 'The download has stood still.'))
+  }
+  const moved = (controller: ReadableStreamDefaultController): void => {
+    turn.moved()
+    clearTimeout(timer)
+    timer = setTimeout(() => fail(controller), silenceMs)
+    // An answer that nobody reads must not keep a process alive.
+    if (typeof timer === 'object') timer.unref()
+  }
+  return new ReadableStream<Uint8Array>(
+    {
+      start: controller => {
+        moved(controller)
+        if (left.aborted) fail(controller, left.reason)
+        left.addEventListener('abort', () => fail(controller, left.reason), ended)
+      },
+      pull: async controller => {
+        const part = await parts.read().catch((error: unknown) => fail(controller, error))
+        if (ended.signal.aborted) return
+        moved(controller)
+        if (part?.value !== undefined) return controller.enqueue(part.value)
+        end()
+        controller.close()
+      },
+      cancel: end
+    },
+    { highWaterMark: 0 }
+  )
+}

@@ -1,0 +1,108 @@
+/**
+ * Unfinished uploads in a folder. What has arrived of a file lies below `.parts`, and its length is
+ * the offset at which the device goes on. It is flushed and checked only when it is whole, so a
+ * power failure can cost an upload its beginning, and cannot store a wrong file.
+ */
+import { createHash } from 'node:crypto'
+import { constants, createReadStream } from 'node:fs'
+import { open, rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import {
+  makePrivateFolder,
+  syncFile,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import { Refusal } from '../../http/failures.ts'
+import { pieceBytes } from '../pieces.ts'
+import type { Announced, Appending, ExtendedStorage } from './file-storage.ts'
+import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
+
+export function folderParts(
+  root: string
+): Pick<ExtendedStorage, 'resume' | 'unfinished' | 'abandon'> {
+  const parts = join(root, '.parts')
+  const abandon = (path: string): Promise<void> => rm(join(parts, path), { force: true })
+  const offsetOf = async (path: string): Promise<number> => (await fileAt(parts, path))?.bytes ?? 0
+
+  const append: Appending['append'] = async (file, offset, body, write) => {
+    const draft = join(parts, file.path)
+    await makePrivateFolder(dirname(draft))
+    // Written at its offset, a part that two processes take at once does no harm.
+    const handle = await open(draft, constants.O_WRONLY | constants.O_CREAT, 0o600)
+    const writing = handle.createWriteStream({ start: offset, highWaterMark: pieceBytes })
+    await pipeline(atMost(file.bytes - offset, body), writing)
+    const reached = offset + writing.bytesWritten
+    if (reached < file.bytes) return reached
+    try {
+      await (write === undefined ? publish(file, draft) : write(piecesOf(draft)))
+    } finally {
+      await abandon(file.path)
+    }
+    return reached
+  }
+
+  async function publish(file: Announced, draft: string): Promise<void> {
+    const read = checked(file, piecesOf(draft))
+    const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
+    await Promise.all([pipeline(read, nowhere), flush(draft)])
+    const target = join(root, file.path)
+    await makePrivateFolder(dirname(target))
+    await publishOnce(draft, target)
+    await syncFolder(dirname(target))
+  }
+
+  return { resume: { offsetOf, append }, unfinished: user => filesIn(parts, { user }), abandon }
+}
+
+export async function* piecesOf(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: pieceBytes })
+}
+
+async function flush(path: string): Promise<void> {
+  const file = await open(path, 'r+')
+  try {
+    await syncFile(file)
+  } finally {
+    await file.close()
+  }
+}
+
+async function* atMost(bytes: number, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let received = 0
+  for await (const part of body) {
+    received += part.length
+    if (received > bytes) throw mismatch()
+    yield part
+  }
+}
+
+/** Passes the body on, and throws unless it has the size and the hash that `pieces.ts` gives. */
+export async function* checked(
+  { bytes, hash }: Announced,
+  body: AsyncIterable<Uint8Array>
+): AsyncGenerator<Uint8Array> {
+  const whole = createHash('sha256')
+  let [piece, received] = [createHash('sha256'), 0]
+  for await (const part of atMost(bytes, body)) {
+    for (let rest = part; rest.length > 0;) {
+      const taken = rest.subarray(0, pieceBytes - (received % pieceBytes))
+      piece.update(taken)
+      received += taken.length
+      rest = rest.subarray(taken.length)
+      if (received % pieceBytes === 0 || received === bytes) {
+        whole.update(piece.digest())
+        piece = createHash('sha256')
+      }
+    }
+    yield part
+  }
+  if (received < bytes) throw new Refusal(400, 'ERR_ABORTED', 'The file did not arrive whole.')
+  if (whole.digest('hex') !== hash) throw mismatch()
+}
+
+function mismatch(): StoreError {
+  return new Refusal(422, 'ERR_VALUE_MALFORMED', 'The bytes do not match their size and hash.')
+}

@@ -1,0 +1,115 @@
+/** Files in a folder of the server. A file gets its name only when it is whole and flushed. */
+import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { makePrivateFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { pieceBytes } from '../pieces.ts'
+import { isUserSegment, missingError } from '../reference.ts'
+import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
+import { arrivalsFolder, isSelected, marksFolder, type FileStorage } from './file-storage.ts'
+import { checked, folderParts, piecesOf } from './folder-parts.ts'
+import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
+import { asMade } from './wrapped-storage.ts'
+
+/**
+ * Keeps files in a folder, which is made if it is missing.
+ *
+ * @example const storage = folderStorage('uploads')
+ */
+export function folderStorage(folder: string): FileStorage {
+  if (typeof folder !== 'string' || folder === '')
+    throw new StoreError('ERR_OPTIONS', 'folderStorage needs the path of a folder.')
+  const root = resolve(folder)
+  const [marks, arrivals] = [join(root, marksFolder), join(root, arrivalsFolder)]
+  const sizeOf = async (path: string): Promise<number | undefined> =>
+    (await fileAt(root, path))?.bytes
+  const readRange = async (path: string, start: number, end: number) => {
+    const file = await open(join(root, path)).catch(unlessMissing)
+    // It was deleted a moment ago.
+    if (file === undefined) throw missingError(false)
+    return streamOf(file, start, end)
+  }
+  return asMade({
+    has: async path => {
+      if ((await sizeOf(path)) === undefined) return false
+      // The process that wrote the file may have died before it flushed the name.
+      await syncFolder(dirname(join(root, path)))
+      return true
+    },
+    sizes: async user => {
+      await deleteOldDrafts(root)
+      const sizes = new Map<string, number>()
+      for await (const { path, bytes } of filesIn(root, { user })) sizes.set(path, bytes)
+      return sizes
+    },
+    read: async path => {
+      const bytes = await sizeOf(path)
+      return bytes === undefined ? undefined : readRange(path, 0, bytes)
+    },
+    upload: {
+      // A full disk is a fault of the server: `onError` hears of it, and the device tries again.
+      write: (file, body) =>
+        writeWhole(root, join(root, file.path), checked(file, body), publishOnce)
+    },
+    deleteGroup: async group => {
+      for (const user of await namesIn(root))
+        if (isUserSegment(user))
+          await rm(join(root, user, group), { recursive: true, force: true }).catch(unlessMissing)
+    },
+    extended: {
+      ...folderParts(root),
+      sizeOf,
+      readRange,
+      list: selection =>
+        filesIn(root, { isWanted: group => isSelected(selection, group), after: selection.after }),
+      // A hard link would have the time of its source, and a sweep would take it for an old file.
+      copy: (from, to) => writeWhole(root, join(root, to), piecesOf(join(root, from)), publishOnce),
+      delete: async path => {
+        const mark = join(marks, path)
+        const makeMark = async (): Promise<void> => {
+          await makePrivateFolder(dirname(mark))
+          await writeFile(mark, '', { mode: 0o600 })
+          await syncFolder(dirname(mark))
+        }
+        const removeBytes = (): Promise<void> => rm(join(root, path), { force: true })
+        await makeMark().catch(async (error: unknown) => {
+          const { code } = error as NodeJS.ErrnoException
+          if (code !== 'ENOSPC' && code !== 'EDQUOT') throw error
+          // On a full disk, only the file itself can make room for its mark.
+          await removeBytes()
+          await makeMark()
+        })
+        await removeBytes()
+        await rm(join(arrivals, path), { force: true })
+      },
+      isDeleted: async path => (await fileAt(marks, path)) !== undefined,
+      arrivals: {
+        has: async path => (await fileAt(arrivals, path)) !== undefined,
+        add: async path => {
+          await makePrivateFolder(dirname(join(arrivals, path)))
+          await writeFile(join(arrivals, path), '', { mode: 0o600 })
+        }
+      }
+    }
+  })
+}
+
+/** `Readable.toWeb` can throw after its reader has cancelled, where nobody can catch it. */
+function streamOf(file: FileHandle, start: number, end: number): ReadableStream<Uint8Array> {
+  let position = start
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    try {
+      const buffer = Buffer.allocUnsafe(Math.min(pieceBytes / 4, end - position))
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, position)
+      if (bytesRead === 0 && position < end) throw new Error('The file has become shorter.')
+      position += bytesRead
+      controller.enqueue(buffer.subarray(0, bytesRead))
+      if (position < end) return
+      controller.close()
+    } catch (error) {
+      controller.error(error)
+    }
+    await file.close()
+  }
+  return new ReadableStream({ pull, cancel: () => file.close() }, { highWaterMark: 0 })
+}

@@ -1,0 +1,378 @@
+/**
+ * The routes for files, behind an application's login. They all have the path `user/group/id`, and
+ * `../README.md` lists them.
+ */
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { grantsAdding, grantsKey } from '../../../dynamo/core/members/grants.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import { failureOf, Refusal } from '../../http/failures.ts'
+import { loggedIn, mustGrantKey, type Login } from '../../http/login.ts'
+import type { HttpHandler } from '../../http/options.ts'
+import { mustBeOwnSite } from '../../http/origins.ts'
+import { answering, preflight, report } from '../../http/small-handler.ts'
+import {
+  checkedReference,
+  groupOf,
+  isDeletedError,
+  isHash,
+  isPath,
+  isUserSegment,
+  nameOf,
+  safeType,
+  segmentOfUser,
+  userOf,
+  type FileReference
+} from '../reference.ts'
+import { tusHeaders, type FileState } from '../remote.ts'
+import { Downloads, plainType } from './downloads.ts'
+import type { Announced } from './file-storage.ts'
+import { filesSettingsOf, type FilesHandlerOptions } from './options.ts'
+import {
+  StoredFiles,
+  type DeletedFiles,
+  type FileListOptions,
+  type FilePage,
+  type GroupOptions
+} from './stored-files.ts'
+import { Uploads } from './uploads.ts'
+import type { Spaces } from './usage.ts'
+
+/** `deleteGroup` resolved to `void` in 0.3.0, and still does where a program expects that. */
+type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
+
+/** Answers a request, and never rejects. Its calls are the app's own, and ask for no grant. */
+export interface FilesHandler<Extra = void> {
+  (request: Request, extra: Extra): Promise<Response>
+  /**
+   * Deletes a file for good, also one that is not uploaded yet. Its room is free at once.
+   *
+   * @example await handle.delete(photo)
+   */
+  delete(file: { readonly path: string }): Promise<void>
+  /**
+   * Deletes all files of a group, and resolves to `DeletedFiles`. Take away its grants first, or
+   * devices upload more.
+   *
+   * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
+   */
+  deleteGroup<Wanted = DeletedFiles>(
+    this: void,
+    group: string,
+    options?: GroupOptions
+  ): Promise<DeletedOrVoid<Wanted>>
+  /**
+   * The compiler takes the last signature for `groups.map(handle.deleteGroup)`, which passes an index.
+   * It has the type parameter of the first, so that a wrapper's parameters get their types.
+   *
+   * @hidden
+   */
+  deleteGroup<Wanted = DeletedFiles>(
+    this: void,
+    group: string,
+    options?: GroupOptions | number
+  ): Promise<Wanted & DeletedFiles & void>
+  /**
+   * A page of the files of a group.
+   *
+   * @example const { files, next } = await handle.list('board:42', { limit: 100 })
+   */
+  list(group: string, options?: FileListOptions): Promise<FilePage>
+  /**
+   * Copies a file to a group. The copy belongs to the same user, whose bound does not refuse it.
+   * Throws `ERR_NOT_FOUND` if the file is not uploaded yet, or is deleted.
+   *
+   * @example const shown = await handle.copy(photo, 'news')
+   */
+  copy(file: FileReference, group: string): Promise<FileReference>
+  /**
+   * Reads a whole file into memory, as for a mail. Ask `isFileOf` first if a user has stored the
+   * reference. Throws `ERR_NOT_FOUND` if the file is not uploaded yet or is deleted, and
+   * `ERR_VALUE_MALFORMED` if its bytes do not match the reference.
+   *
+   * @example const attachment = await (await handle.get(photo)).arrayBuffer()
+   */
+  get(file: FileReference): Promise<Blob>
+  /**
+   * Answers a request of your own route with a file, as its URL would, but calls no `login`. So check
+   * who asks, and ask `isFileOf` if a user has stored the reference. It never rejects: a file that is
+   * not uploaded yet gives 404, a deleted file 410, and an encrypted file 400.
+   *
+   * @example const answer = await handle.serve(new Request('https://app.example/logo'), photo)
+   */
+  serve(request: Request, file: FileReference): Promise<Response>
+}
+
+/** What `serveUsers` and `serveTeams` need beside the public calls. */
+export interface InnerFilesHandler extends FilesHandler {
+  filesOf(user: string): Promise<readonly string[]>
+  eraseDeleted(user: string): Promise<void>
+  /** From now on, uploads ask `spaces`. The result lists the bytes of a user's files by group. */
+  shareWith(this: void, spaces: Spaces): (user: string) => Promise<ReadonlyMap<string, number>>
+}
+
+/** The file that a request is about. */
+interface Target {
+  readonly path: string
+  readonly group: string
+  readonly query: URLSearchParams
+}
+
+/** Anybody who may write can store a page, so no answer may be shown as one. */
+const USUAL = {
+  'cache-control': 'no-store',
+  'content-disposition': 'attachment',
+  'content-security-policy': "default-src 'none'; sandbox",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff'
+}
+const METHODS = 'GET, HEAD, POST, PUT, PATCH, DELETE'
+/** So long can a shared cache still show a public file that was deleted. */
+const publicSeconds = 3600
+/** A delete leaves a mark, which takes none of the user's room. */
+const deletesMax = { count: 10_000, everyMs: 3_600_000, users: 4096 } as const
+
+/**
+ * Returns a function from `Request` to `Response` that takes and serves the files of `openFiles`.
+ * Throws `ERR_OPTIONS`.
+ *
+ * @example const handle = filesHandler({ storage: folderStorage('uploads'), login: () => ({ user: 'ada', grants: [{ prefix: 'board:42', read: true, write: true }] }) })
+ */
+export function filesHandler<Extra = void>(
+  options: FilesHandlerOptions<Extra>
+): FilesHandler<Extra> {
+  const settings = filesSettingsOf(options)
+  const { storage, login } = options
+  const files = new StoredFiles(storage, settings.userBytesMax)
+  const uploads = new Uploads(files, settings.clientTimeoutMs, error => report(settings, error))
+  const downloads = new Downloads(files, settings.clientTimeoutMs)
+  const deletes = new RecentMap<string, { count: number; sinceMs: number }>(deletesMax.users)
+
+  async function answer(request: Request, extra: Extra): Promise<Response> {
+    const [method, url] = [methodOf(request), new URL(request.url)]
+    const isRead = method === 'GET' || method === 'HEAD'
+    const who = (): Promise<Login> => loggedIn(() => login(request, extra))
+    if (isRead && url.searchParams.has('type'))
+      return show(request, targetOf(url, settings.path), who)
+    mustBeOwnSite(request, settings.origins)
+    const target = targetOf(url, settings.path)
+    if (method === 'OPTIONS') return preflight(request, METHODS)
+    if (!METHODS.split(', ').includes(method))
+      throw new Refusal(405, 'ERR_USAGE', `This route takes ${METHODS}.`, { allow: METHODS })
+    const caller = await who()
+    const { path, query } = target
+    if (method === 'DELETE' && !query.has('upload')) return remove(target, caller)
+    const group = utf8(target.group)
+    if (method === 'POST' && query.has('state')) return Response.json(await stateOf(target, caller))
+    const isDownload = method === 'GET' || (isRead && !query.has('upload'))
+    if (isDownload || !grantsAdding(caller.grants, group))
+      mustGrantKey(caller, group, isDownload ? 'read' : 'write')
+    if (isDownload) return downloads.forDevice(request, path, caller.user)
+    if (!isNamedBy(caller, userOf(path)))
+      throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
+    return upload(request, method, target, caller)
+  }
+
+  /** A device names its user, and drops its copy if that very user may not have the file. */
+  async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
+    const key = utf8(group)
+    const [mayWrite, isOwn] = [grantsAdding(caller.grants, key), isNamedBy(caller, userOf(path))]
+    const mayHave =
+      grantsKey(caller.grants, 'read', key) || (mayWrite && isOwn) || settings.isPublic(group)
+    if (!mayHave && isNamedBy(caller, query.get('user'))) {
+      const state = isOwn ? await files.stateOfUpload(path) : { isStored: false }
+      return { ...state, isForbidden: true }
+    }
+    if (!mayWrite) mustGrantKey(caller, key, 'read')
+    return files.stateOf(path)
+  }
+
+  async function upload(
+    request: Request,
+    method: string,
+    { path, query }: Target,
+    caller: Login
+  ): Promise<Response> {
+    if (method === 'DELETE')
+      return uploads.abandon(path).then(() => new Response(null, { status: 204 }))
+    const [file, from] = [announced(path, query, settings.fileBytesMax), query.get('from')]
+    if (method === 'PUT') return Response.json(await uploads.put(file, request))
+    if (method !== 'POST') return uploads.resume(file, request, method)
+    if (from === null) return Response.json(await uploads.announce(file, query.has('upload')))
+    const source = isPath(from) ? nameOf(groupOf(from)) : undefined
+    if (source === undefined) throw new Refusal(400, 'ERR_USAGE', 'from is no path of a file.')
+    // A copy whose answer was lost is made, whatever has become of the grant since.
+    const state = await files.stateOfUpload(path)
+    if (state.isStored) return Response.json(state)
+    if (!settings.isPublic(source)) mustGrantKey(caller, utf8(source), 'read')
+    return Response.json(await uploads.copy(file, from))
+  }
+
+  async function remove({ path, group }: Target, caller: Login): Promise<Response> {
+    const [{ mayDelete }, isOwn] = [settings, isNamedBy(caller, userOf(path))]
+    // A grant for own entries reaches only the user's own files.
+    const key = utf8(group)
+    const mayAdd = grantsAdding(caller.grants, key)
+    const isGranted = isOwn ? mayAdd : grantsKey(caller.grants, 'write', key)
+    if (isGranted && (mayDelete === 'writers' || (mayDelete === 'owner' && isOwn))) {
+      countDelete(caller.user)
+      await files.delete({ path })
+      return Response.json({ isStored: true, isDeleted: true })
+    }
+    // A user may always take back a file that was never stored, such as one that was refused.
+    if (isOwn && !(await storage.has(path)))
+      return Response.json({ isStored: false, isDeleted: true })
+    if (!mayAdd) mustGrantKey(caller, key, 'write')
+    if (!isGranted)
+      throw new StoreError('ERR_FORBIDDEN', 'This user may delete only own files in that group.')
+    const who = mayDelete === 'nobody' ? 'the server' : 'the user who added a file'
+    throw new StoreError('ERR_FORBIDDEN', `Only ${who} may delete it. See mayDelete.`)
+  }
+
+  function countDelete(user: string): void {
+    const [last, nowMs] = [deletes.get(user), performance.now()]
+    const isOver = last === undefined || nowMs - last.sinceMs > deletesMax.everyMs
+    const hour = isOver ? { count: 0, sinceMs: nowMs } : last
+    deletes.set(user, hour)
+    if (++hour.count > deletesMax.count)
+      throw new Refusal(
+        429,
+        'ERR_OVERLOADED',
+        `A user may delete ${deletesMax.count} files an hour.`
+      )
+  }
+
+  /** The URL of a file. Its type is the caller's word, so only a harmless one is taken. */
+  async function show(
+    request: Request,
+    { path, group, query }: Target,
+    who: () => Promise<Login>
+  ): Promise<Response> {
+    const isPublic = settings.isPublic(group)
+    const isForOtherSite = isPublic || isEmbeddedBy(request, settings.origins)
+    // Another site may link to a file, since it cannot read what the link opens.
+    if (!isForOtherSite && request.headers.get('sec-fetch-dest') !== 'document')
+      mustBeOwnSite(request, settings.origins)
+    const caller = isPublic ? undefined : await who()
+    if (caller !== undefined) mustGrantKey(caller, utf8(group), 'read')
+
+    const caching = isPublic ? `public, max-age=${publicSeconds}` : privateCaching(request)
+    return downloads.serve(request, path, caller?.user, {
+      ...headersToShow(safeType(query.get('type') ?? ''), caching),
+      ...(isForOtherSite && { 'cross-origin-resource-policy': 'cross-origin' }),
+      ...(isPublic &&
+        !settings.origins.includes(request.headers.get('origin') ?? '') && {
+          'access-control-allow-origin': '*'
+        }),
+      ...(settings.origins.length > 0 && { vary: 'origin' })
+    })
+  }
+
+  async function showToAnybody(request: Request, file: unknown): Promise<Response> {
+    const { path, type, key } = checkedReference(file)
+    if (key !== undefined)
+      throw new Refusal(400, 'ERR_USAGE', 'An encrypted file cannot be served. Use files.get.')
+    return downloads.serve(request, path, undefined, headersToShow(type, 'private, no-store'))
+  }
+
+  const answered = answering<Extra>(
+    (request, extra) => answer(request, extra).catch((error: unknown) => failed(request, error)),
+    settings,
+    USUAL
+  )
+  const handle: HttpHandler<Extra> = async (request, extra) => {
+    const response = await answered(request, extra)
+    const { headers } = response
+    if (request.headers.has('tus-resumable'))
+      headers.set('tus-resumable', tusHeaders['tus-resumable'])
+    if (request.method === 'OPTIONS') headers.set('tus-version', tusHeaders['tus-resumable'])
+    if (headers.has('access-control-expose-headers'))
+      headers.append('access-control-expose-headers', 'content-range, upload-offset, upload-length')
+    return request.method === 'HEAD' ? new Response(null, response) : response
+  }
+  return Object.assign(handle, {
+    delete: (file: unknown) => files.delete(file),
+    deleteGroup: (group: unknown, given?: unknown) =>
+      // `groups.map(handle.deleteGroup)` passes an index.
+      files.deleteGroup(group, typeof given === 'number' ? undefined : given),
+    filesOf: (user: string) => files.pathsOf(user),
+    eraseDeleted: (user: string) => files.eraseDeleted(user),
+    shareWith: (spaces: Spaces) => {
+      files.usage.spaces = spaces
+      return (user: string) => files.usage.groupsOf(user)
+    },
+    list: (group: unknown, given?: unknown) => files.list(group, given),
+    copy: (file: unknown, group: unknown) => files.copy(file, group),
+    get: (file: unknown) => files.get(file),
+    serve: answering<unknown>(
+      (request, file) =>
+        showToAnybody(request, file).catch((error: unknown) => deletedAnswer(error, 410)),
+      settings,
+      USUAL
+    )
+  })
+}
+
+function headersToShow(type: string, caching: string): Readonly<Record<string, string>> {
+  return {
+    'content-type': type === 'text/plain' ? 'text/plain; charset=utf-8' : type,
+    'content-disposition': type === plainType ? 'attachment' : 'inline',
+    'cache-control': `${caching}, no-transform`,
+    // The player that a browser opens for a video loads it from the same URL.
+    'content-security-policy': "default-src 'none'; media-src 'self'; sandbox allow-same-origin"
+  }
+}
+
+/** As tus allows, a device sends `PATCH` as `PUT`, because an app's router may pass on no more. */
+function methodOf({ method, headers }: Request): string {
+  const isPart = headers.get('x-http-method-override') === 'PATCH'
+  return isPart && (method === 'PUT' || method === 'POST') ? 'PATCH' : method
+}
+
+function targetOf({ pathname, searchParams }: URL, mountedAt: string): Target {
+  const path = pathname.slice(mountedAt.length + 1)
+  const group = isPath(path) && isUserSegment(userOf(path)) ? nameOf(groupOf(path)) : undefined
+  if (!pathname.startsWith(`${mountedAt}/`) || group === undefined)
+    throw new Refusal(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
+  return { path, group, query: searchParams }
+}
+
+const isNamedBy = ({ user }: Login, segment: string | null): boolean =>
+  user.isWellFormed() && segmentOfUser(user) === segment
+
+/**
+ * Back shows what a browser has stored, and asks nobody. A program that sends a token has no such
+ * button, so its cache may keep a private file if it asks again each time.
+ */
+function privateCaching({ headers }: Request): string {
+  const isBrowser = headers.has('sec-fetch-mode') || headers.has('cookie')
+  return headers.has('authorization') && !isBrowser ? 'private, no-cache' : 'private, no-store'
+}
+
+function announced(path: string, query: URLSearchParams, bytesMax: number): Announced {
+  const [bytes, hash] = [query.get('bytes') ?? '', query.get('hash')]
+  if (!/^\d{1,15}$/.test(bytes) || !isHash(hash))
+    throw new Refusal(400, 'ERR_USAGE', 'An upload needs bytes and hash in its query.')
+  if (Number(bytes) > bytesMax)
+    throw new StoreError('ERR_VALUE_TOO_LARGE', `A file may have at most ${bytesMax} bytes.`)
+  return { path, bytes: Number(bytes), hash }
+}
+
+/** An `<img>` sends no `Origin`, but no page can send the `Referer` of another site. */
+function isEmbeddedBy({ headers }: Request, origins: readonly string[]): boolean {
+  return origins.includes(URL.parse(headers.get('referer') ?? '')?.origin ?? '')
+}
+
+/** The answer for a deleted file, or a body that a framework refuses. Others are thrown again. */
+function failed({ url }: Request, thrown: unknown): Response {
+  // SvelteKit breaks off a body of over 512 kB. A bare 413, as from a proxy, gets smaller parts.
+  if (!isStoreError(thrown) && Reflect.get(Object(thrown), 'status') === 413)
+    return new Response(null, { status: 413 })
+  // A device of an earlier release knows only 404.
+  return deletedAnswer(thrown, new URL(url).searchParams.has('type') ? 410 : 404)
+}
+
+function deletedAnswer(thrown: unknown, status: number): Response {
+  if (!isStoreError(thrown) || !isDeletedError(thrown)) throw thrown
+  return Response.json({ error: failureOf(thrown, false).error, isDeleted: true }, { status })
+}

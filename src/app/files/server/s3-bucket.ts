@@ -1,0 +1,422 @@
+/**
+ * Requests to a bucket of S3. An answer counts only if it has the form that S3's reference gives,
+ * because a proxy's maintenance page and a login page have the status 200 too.
+ */
+import { hash } from 'node:crypto'
+import { AwsClient } from 'aws4fetch'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { BucketCalls, type Attempt } from '../../../store/support/bucket-calls.ts'
+import { mediaTypeOf, s3CodeOf, shortText } from '../answers.ts'
+import { missingError } from '../reference.ts'
+import { permitMs } from './file-storage.ts'
+import type { S3Credentials, S3Keys } from './s3-keys.ts'
+import {
+  fetchOnce,
+  mustHaveNoLateError,
+  unreachable,
+  wholeBody,
+  withReadDeadline
+} from './s3-transport.ts'
+
+type Fields = Readonly<Record<string, string>>
+
+export interface S3Answer {
+  readonly method: string
+  readonly status: number
+  readonly text: string
+}
+
+interface Sent {
+  readonly query?: Fields
+  readonly headers?: Fields
+  readonly body?: string
+  readonly extraMs?: number
+}
+
+interface S3Request {
+  readonly method?: string
+  readonly headers?: Fields
+  readonly body?: string | Uint8Array<ArrayBuffer>
+  readonly extraMs?: number
+}
+
+/** The URL of the bucket itself, and the folder in it that `bucketUrl` ends in. */
+interface Place {
+  readonly root: string
+  readonly folder: string
+  /** The name of the bucket, as its listing tells it. */
+  readonly name?: string | undefined
+}
+
+/** S3 answers a copy, and the end of a multipart upload, when it has moved all the bytes. */
+export const moveMs = 600_000
+const deleteMsPerKey = 30
+const deletesMax = 1000
+/** A page of a listing has 1,000 keys of at most 1,024 bytes. */
+const answerBytesMax = 4 * 2 ** 20
+/** Errors that say nothing of what the key may do. */
+const passingCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
+/** The key has ended, or was replaced before its end. */
+const staleKeyCodes =
+  /^(?:ExpiredToken|TokenRefreshRequired|Invalid(?:Token|AccessKeyId)|SignatureD)/
+const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
+
+export class S3Bucket {
+  readonly #url: string
+  readonly #region: string
+  readonly #keys: S3Keys
+  readonly #clients = new WeakMap<S3Credentials, AwsClient>()
+  readonly #calls = new BucketCalls()
+  #place: Place | undefined
+
+  constructor(url: string, region: string, keys: S3Keys) {
+    this.#url = withoutPlus(url)
+    this.#region = region
+    this.#keys = keys
+  }
+
+  /**
+   * Yields the elements with this tag whose keys begin with `prefix`. `more` may have `after`,
+   * which only saves work: keys before it may come too.
+   */
+  async *list(prefix: string, tag: string, more: Fields = {}): AsyncGenerator<string> {
+    let token: string | undefined
+    do {
+      const query = { ...more, ...(token && { 'continuation-token': token }) }
+      const page = await this.#page(prefix, query)
+      yield* elementsOf(page, tag)
+      token = textOf(page, 'NextContinuationToken')
+      if (!token && textOf(page, 'IsTruncated') === 'true')
+        throw new StoreError('ERR_IO', 'S3 has cut a listing short. It must know ListObjectsV2.')
+    } while (token)
+  }
+
+  /** The folders directly below `prefix` that the first page of its listing shows. */
+  async folders(prefix: string): Promise<readonly string[]> {
+    const page = await this.#page(prefix, { delimiter: '/' })
+    const keys = [
+      ...elementsOf(page, 'CommonPrefixes').map(element => this.keyOf(element, 'Prefix')),
+      // A server may ignore the delimiter.
+      ...elementsOf(page, 'Contents').map(element => this.keyOf(element))
+    ]
+    const folders = keys.map(key => key.slice(0, key.indexOf('/', prefix.length) + 1))
+    return [...new Set(folders)].filter(folder => folder !== '')
+  }
+
+  close(): void {
+    this.#calls.close()
+  }
+
+  /** The key in an element of a listing, without the folder of `bucketUrl`. */
+  keyOf(element: string, tag = 'Key'): string {
+    return (textOf(element, tag) ?? '').slice(this.#place?.folder.length)
+  }
+
+  /** A device drops its only copy for this answer, so no page of a proxy may pass for the object. */
+  async has(key: string): Promise<boolean> {
+    return (await this.#sizeOf(key, false)) !== undefined
+  }
+
+  /** For a read, which checks the bytes later. It also believes a server that ignores ranges. */
+  sizeOf(key: string): Promise<number | undefined> {
+    return this.#sizeOf(key, true)
+  }
+
+  /**
+   * Asks for the first byte. That costs as much as `HEAD` and a tenth of a listing, and unlike `HEAD`
+   * its answers have a form. Any other answer is left to a listing, which also names an error.
+   */
+  async #sizeOf(key: string, takesWhole: boolean): Promise<number | undefined> {
+    const request = { headers: { range: 'bytes=0-0' } }
+    const { status, headers, text } = await this.#call(`${this.#url}/${key}`, request, withText)
+    const code = s3CodeOf(text)
+    if (status === 404 && code === 'NoSuchKey') return undefined
+    if (status === 416 && code === 'InvalidRange') return 0
+    const isBytes = mediaTypeOf({ headers }) === 'application/octet-stream'
+    const [, ofRange] = /^bytes 0-0\/(\d+)$/.exec(headers.get('content-range') ?? '') ?? []
+    const ofWhole = status === 200 && takesWhole ? headers.get('content-length') : undefined
+    const told = status === 206 ? ofRange : ofWhole
+    if (isBytes && told) return Number(told)
+    const [first] = elementsOf(await this.#page(key, { 'max-keys': '1' }), 'Contents')
+    return first !== undefined && this.keyOf(first) === key
+      ? Number(textOf(first, 'Size'))
+      : undefined
+  }
+
+  /**
+   * The elements of the unfinished multipart uploads whose keys begin with `prefix`. `undefined` if
+   * the key or the server does not allow such a listing.
+   */
+  async uploads(prefix: string): Promise<string[] | undefined> {
+    const { root, folder } = await this.#knownPlace()
+    const found: string[] = []
+    for (let more: Fields = {}; ;) {
+      const query = { uploads: '', prefix: folder + prefix, ...more }
+      const answer = await this.#send('GET', `${root}/`, { query })
+      if (refusesUploads(answer)) return undefined
+      if (!isDocument(answer, 'ListMultipartUploadsResult')) throw unexpected(answer)
+      found.push(...elementsOf(answer.text, 'Upload'))
+      const [key, id] = ['NextKeyMarker', 'NextUploadIdMarker'].map(tag => textOf(answer.text, tag))
+      if (textOf(answer.text, 'IsTruncated') !== 'true' || !key) return found
+      more = { 'key-marker': key, 'upload-id-marker': id ?? '' }
+    }
+  }
+
+  async delete(key: string): Promise<void> {
+    const answer = await this.send('DELETE', key)
+    if (answer.status === 204) return
+    // Some servers answer 200 or 404, as a proxy may too.
+    if (![200, 404].includes(answer.status) || (await this.has(key))) throw unexpected(answer)
+  }
+
+  /** The answer to `PUT` has no form, so another request confirms it. */
+  async putEmpty(key: string): Promise<void> {
+    const answer = await this.send('PUT', key, { body: '' })
+    if (answer.status !== 200 || !(await this.has(key))) throw unexpected(answer)
+  }
+
+  /** False if a condition in `headers` has failed. S3 checks the hash, and a proxy's page has no ETag. */
+  async put(key: string, bytes: Uint8Array, headers: Fields = {}): Promise<boolean> {
+    const request = {
+      method: 'PUT',
+      headers: { ...headers, 'content-type': 'application/octet-stream', ...md5Header(bytes) },
+      body: bytes as Uint8Array<ArrayBuffer>
+    }
+    const response = await this.#call(`${this.#url}/${key}`, request, async (raw, attempt) => {
+      const answer = await withText(raw)
+      mustHaveNoLateError(answer.text, attempt)
+      return answer
+    })
+    const { status, text } = response
+    if (status === 200 && text === '' && response.headers.has('etag')) return true
+    if (status === 412) return false
+    throw unexpected({ method: 'PUT', status, text })
+  }
+
+  /** All of an object that fits into memory. */
+  whole(key: string): Promise<Uint8Array | undefined> {
+    return this.#call(`${this.#url}/${key}`, {}, async (response, attempt) => {
+      const { status, headers } = response
+      if (status === 200 && headers.has('etag') && mediaTypeOf(response) !== 'text/html')
+        return wholeBody(response, attempt)
+      const { text } = await withText(response)
+      if (s3CodeOf(text) === 'NoSuchKey') return undefined
+      throw unexpected({ method: 'GET', status, text })
+    })
+  }
+
+  /** S3 answers 200 also where it has deleted nothing, and lists the failures. */
+  async deleteAll(keys: readonly string[]): Promise<void> {
+    for (let from = 0; from < keys.length; from += deletesMax) {
+      const { root, folder } = await this.#knownPlace()
+      const objects = keys
+        .slice(from, from + deletesMax)
+        .map(key => (folder + key).replaceAll(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`))
+        .map(key => `<Object><Key>${key}</Key></Object>`)
+      const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`
+      const extraMs = objects.length * deleteMsPerKey
+      const sent = { query: { delete: '' }, headers: md5Header(body), body, extraMs }
+      const answer = await this.#send('POST', `${root}/`, sent)
+      if (!isDocument(answer, 'DeleteResult')) throw unexpected(answer)
+      const failure = elementsOf(answer.text, 'Error').find(
+        one => textOf(one, 'Code') !== 'NoSuchKey'
+      )
+      if (failure !== undefined) throw unexpected({ ...answer, text: `<Error>${failure}</Error>` })
+    }
+  }
+
+  async copy(from: string, to: string): Promise<void> {
+    const { root, folder, name = root.split('/').at(-1) ?? '' } = await this.#knownPlace()
+    const headers = { 'x-amz-copy-source': withoutPlus(encodeURI(`/${name}/${folder}${from}`)) }
+    await this.document('PUT', to, 'CopyObjectResult', { headers, body: '', extraMs: moveMs })
+  }
+
+  read(key: string, start: number, end: number): Promise<ReadableStream<Uint8Array>> {
+    const request = { headers: { range: `bytes=${start}-${end - 1}` } }
+    return this.#call(`${this.#url}/${key}`, request, async response => {
+      const { ok, status, headers, body } = response
+      const isRange = headers.get('content-range')?.startsWith(`bytes ${start}-`) ?? start === 0
+      const isFile = mediaTypeOf(response) !== 'text/html' && body !== null
+      if (ok && isRange && isFile && headers.get('content-length') === `${end - start}`)
+        return withReadDeadline(body)
+      const { text } = await withText(response)
+      // It was deleted a moment ago, or while its download waited.
+      if (s3CodeOf(text) === 'NoSuchKey') throw missingError(false)
+      throw unexpected({ method: 'GET', status, text })
+    })
+  }
+
+  /** The XML of an answer that must have this root. S3 can tell an error with the status 200. */
+  async document(method: string, key: string, root: string, sent: Sent): Promise<string> {
+    const answer = await this.send(method, key, sent)
+    if (!isDocument(answer, root)) throw unexpected(answer)
+    return answer.text
+  }
+
+  send(method: string, key: string, sent: Sent = {}): Promise<S3Answer> {
+    return this.#send(method, `${this.#url}/${key}`, sent)
+  }
+
+  async signedUrl(
+    method: string,
+    key: string,
+    headers: Fields = {},
+    query: Fields = {}
+  ): Promise<string> {
+    const url = withQuery(`${this.#url}/${key}`, {
+      ...query,
+      'X-Amz-Expires': `${permitMs / 1000}`
+    })
+    const aws = { signQuery: true, allHeaders: true }
+    const client = this.#clientOf(await this.#keys.current())
+    return (await client.sign(url, { method, headers, aws })).url
+  }
+
+  async #knownPlace(): Promise<Place> {
+    if (this.#place === undefined) await this.#page('', { 'max-keys': '1' })
+    return this.#place as Place
+  }
+
+  /** A URL does not say where the bucket's name ends, so the first listing tries each place. */
+  async #page(prefix: string, given: Fields): Promise<string> {
+    let first: S3Answer | undefined
+    for (const place of this.#place ? [this.#place] : placesOf(this.#url)) {
+      const { after = '', ...rest } = given
+      const query = {
+        ...rest,
+        'list-type': '2',
+        prefix: place.folder + prefix,
+        // SeaweedFS lists nothing if the start lies outside the prefix.
+        ...(after !== '' && after.startsWith(prefix) && { 'start-after': place.folder + after })
+      }
+      const answer = await this.#send('GET', `${place.root}/`, { query })
+      first ??= answer
+      if (!isDocument(answer, 'ListBucketResult')) continue
+      this.#place ??= { ...place, name: textOf(answer.text, 'Name') }
+      return answer.text
+    }
+    throw unexpected(first as S3Answer)
+  }
+
+  #send(method: string, url: string, { query = {}, ...rest }: Sent): Promise<S3Answer> {
+    return this.#call(withQuery(url, query), { ...rest, method }, async (response, attempt) => {
+      const text = await shortText(response, answerBytesMax).catch(unreachable)
+      mustHaveNoLateError(text, attempt)
+      return { method, status: response.status, text }
+    })
+  }
+
+  /** `take` reads the body inside the attempt, so an answer that breaks off is asked for again. */
+  async #call<Result>(
+    url: string,
+    { method = 'GET', headers = {}, body, extraMs = 0 }: S3Request,
+    take: (response: Response, attempt: Attempt) => Promise<Result>
+  ): Promise<Result> {
+    const send = async (key: S3Credentials, attempt: Attempt): Promise<Response> => {
+      // The signature of S3 leaves the body out.
+      const signed = await this.#clientOf(key).sign(url, { method, headers })
+      return fetchOnce(signed.url, { method, headers: signed.headers, body: body ?? null }, attempt)
+    }
+    const key = await this.#keys.current()
+    return this.#calls.run(
+      async attempt => {
+        const response = await send(key, attempt)
+        const isRefused = response.status === 400 || response.status === 403
+        const code = isRefused ? s3CodeOf(await response.clone().text()) : undefined
+        const hasNewKey = staleKeyCodes.test(code ?? '') && (await this.#keys.replace(key))
+        return take(hasNewKey ? await send(await this.#keys.current(), attempt) : response, attempt)
+      },
+      { sentBytes: body?.length ?? 0, extraMs }
+    )
+  }
+
+  #clientOf(key: S3Credentials): AwsClient {
+    const { accessKeyId, secretAccessKey, sessionToken = '' } = key
+    const signing = { accessKeyId, secretAccessKey, sessionToken, region: this.#region }
+    const client = this.#clients.get(key) ?? new AwsClient({ ...signing, service: 's3' })
+    this.#clients.set(key, client)
+    return client
+  }
+}
+
+/** The signature, and some servers, take a plus in a path for a space. */
+function withoutPlus(url: string): string {
+  return url.replaceAll('+', '%2B')
+}
+
+const md5Header = (body: Uint8Array | string): Fields => ({
+  'content-md5': hash('md5', body, 'base64')
+})
+
+function withQuery(url: string, query: Fields): string {
+  const pairs = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+  return pairs.length === 0 ? url : `${url}?${pairs.join('&')}`
+}
+
+async function withText(
+  response: Response
+): Promise<Pick<Response, 'status' | 'headers'> & { readonly text: string }> {
+  const { status, headers } = response
+  return { status, headers, text: await shortText(response).catch(unreachable) }
+}
+
+function placesOf(url: string): Place[] {
+  const { origin, pathname } = new URL(url)
+  const names = pathname.split('/').filter(name => name !== '')
+  return Array.from({ length: names.length + 1 }, (_, folders) => ({
+    root: [origin, ...names.slice(0, names.length - folders)].join('/'),
+    folder: decodeURIComponent([...names.slice(names.length - folders), ''].join('/'))
+  }))
+}
+
+/** True for a whole XML document with this root. */
+function isDocument({ status, text }: S3Answer, root: string): boolean {
+  const body = text.replace(/^\s*<\?xml[^>]*>/, '').trim()
+  const isWhole = body.endsWith(`</${root}>`) || /^<[^>]*\/>$/.test(body)
+  return status === 200 && new RegExp(`^<${root}[\\s/>]`).test(body) && isWhole
+}
+
+/** A server without multipart uploads may ignore the query, and list the bucket. */
+function refusesUploads(answer: S3Answer): boolean {
+  const { status, text } = answer
+  const code = s3CodeOf(text)
+  const isDenied = status >= 400 && status < 500 && code !== undefined && !passingCodes.test(code)
+  return isDenied || status === 405 || status === 501 || isDocument(answer, 'ListBucketResult')
+}
+
+export function unexpected({ method, status, text }: S3Answer): StoreError {
+  const s3Code = s3CodeOf(text)
+  const advice = adviceFor(s3Code, text)
+  const message = `S3 answered ${method} with ${status}${s3Code ? ` ${s3Code}` : ''}. ${advice}`
+  return new StoreError('ERR_IO', message, { details: { status, s3Code } })
+}
+
+function adviceFor(s3Code: string | undefined, text: string): string {
+  if (s3Code === undefined)
+    return 'That is no answer of S3. Check bucketUrl, and any proxy before it.'
+  if (s3Code === 'RequestTimeTooSkewed') return "Set this server's clock."
+  if (s3Code === 'ExpiredToken')
+    return 'Give s3Storage a function credentials, which renews the key.'
+  if (s3Code !== 'NotImplemented') return 'Check bucketUrl, region and the key.'
+  const [, header] = /<Header>([\w-]{1,64})</.exec(text) ?? []
+  return `This server lacks ${header ? `the header ${header}` : 'that call'}. Use one that has it.`
+}
+
+export function elementsOf(xml: string, tag: string): string[] {
+  return Array.from(
+    xml.matchAll(new RegExp(`<${tag}>(.*?)</${tag}>`, 'gs')),
+    ([, text = '']) => text
+  )
+}
+
+/** The text of the first element with this tag. */
+export function textOf(xml: string, tag: string): string | undefined {
+  return elementsOf(xml, tag)[0]?.replace(/&(#?)(\w{1,6});/g, (all, isNumber, name: string) =>
+    isNumber ? String.fromCharCode(Number(`0${name}`)) : (ENTITIES[name] ?? all)
+  )
+}
+
+/** A file without a time is taken for new, so that no sweep deletes it. */
+export function timeOf(xml: string, tag: string): number {
+  return Date.parse(textOf(xml, tag) ?? '') || Date.now()
+}

@@ -1,0 +1,107 @@
+/** The key that signs requests to S3. That of a role changes every few hours. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { permitMs } from './file-storage.ts'
+
+/** A key, in the form that the credential providers of AWS's SDK give. */
+export interface S3Credentials {
+  /** Names the key. */
+  readonly accessKeyId: string
+  /** The secret of that key. */
+  readonly secretAccessKey: string
+  /** The token of a temporary key. */
+  readonly sessionToken?: string | undefined
+  /** When a temporary key ends. */
+  readonly expiration?: Date | undefined
+}
+
+interface Held {
+  readonly key: S3Credentials
+  readonly renewAt: number
+}
+
+/** A signed URL ends with its key, so a key is renewed while it still outlasts a URL. */
+const renewBeforeMs = permitMs + 60_000
+/** A provider keeps its key until minutes before the end, and a key may not say when it ends. */
+const askEveryMs = 60_000
+const answerMs = 10_000
+
+export class S3Keys {
+  readonly #give: () => unknown
+  #held: Held | undefined
+  #asked: Promise<S3Credentials> | undefined
+
+  constructor(give: () => unknown) {
+    this.#give = give
+  }
+
+  async current(): Promise<S3Credentials> {
+    return this.#held !== undefined && Date.now() < this.#held.renewAt
+      ? this.#held.key
+      : this.#renewed()
+  }
+
+  /** S3 has refused this key. Resolves to true if there is another one by now. */
+  async replace(refused: S3Credentials): Promise<boolean> {
+    const key = await (this.#held?.key === refused ? this.#renewed() : this.current())
+    const parts = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const
+    return parts.some(part => key[part] !== refused[part])
+  }
+
+  #renewed(): Promise<S3Credentials> {
+    return (this.#asked ??= this.#ask()
+      .catch((error: unknown) => {
+        // The provider is away, and the last key is still good.
+        const last = this.#held?.key
+        if (last === undefined || leftMsOf(last) <= 0) throw error
+        return last
+      })
+      .then(key => {
+        const leftMs = leftMsOf(key)
+        const keptMs = Math.max(leftMs - renewBeforeMs, Math.min(leftMs / 2, askEveryMs))
+        this.#held = { key, renewAt: Date.now() + (key.expiration ? keptMs : askEveryMs) }
+        return key
+      })
+      .finally(() => (this.#asked = undefined)))
+  }
+
+  async #ask(): Promise<S3Credentials> {
+    const { promise: late, reject } = Promise.withResolvers<never>()
+    const timer = setTimeout(() => reject(new Error(`No answer in ${answerMs} ms.`)), answerMs)
+    const given = await Promise.race([(async () => this.#give())(), late])
+      .catch((cause: unknown) => {
+        const message = 'The function credentials of s3Storage gave no key. See the cause.'
+        throw new StoreError('ERR_IO', message, { cause })
+      })
+      .finally(() => clearTimeout(timer))
+    return keyOf(given)
+  }
+}
+
+const leftMsOf = ({ expiration }: S3Credentials): number =>
+  (expiration?.getTime() ?? Infinity) - Date.now()
+
+/** `fetch` would quote any other text in its error, and so bring it into a log. */
+export const fitsHeader = (text: unknown): text is string =>
+  typeof text === 'string' && /^[ -~]{1,8192}$/.test(text)
+
+function keyOf(given: unknown): S3Credentials {
+  const fields = Object(given) as Readonly<Record<string, unknown>>
+  const { accessKeyId, secretAccessKey, expiration } = fields
+  const sessionToken = fields['sessionToken'] || undefined
+  const hasSecret = typeof secretAccessKey === 'string' && secretAccessKey !== ''
+  if (fitsHeader(accessKeyId) && hasSecret && (!sessionToken || fitsHeader(sessionToken))) {
+    // A key that was read from JSON has its end as a text.
+    const end = new Date((expiration ?? Number.NaN) as Date | string | number)
+    return {
+      accessKeyId,
+      secretAccessKey,
+      sessionToken: sessionToken as string | undefined,
+      expiration: Number.isNaN(end.getTime()) ? undefined : end
+    }
+  }
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The key of s3Storage must have accessKeyId and secretAccessKey, and may have sessionToken, ' +
+      'each as one line of text.'
+  )
+}

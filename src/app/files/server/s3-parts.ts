@@ -1,0 +1,101 @@
+/**
+ * Multipart uploads of S3. The bucket is asked which parts it has, so neither a device nor a server
+ * has to remember an upload, and any server can go on with it.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { s3CodeOf } from '../answers.ts'
+import { isPath } from '../reference.ts'
+import { s3PartBytes, type ExtendedStorage, type Multipart } from './file-storage.ts'
+import { elementsOf, moveMs, textOf, timeOf, unexpected, type S3Bucket } from './s3-bucket.ts'
+
+interface Upload {
+  readonly path: string
+  readonly uploadId: string
+  readonly storedAt: number
+}
+
+/** A device on a link of 1 Mbit/s sends these before their URLs expire. */
+const partsSignedMax = 16
+
+export function s3Parts(
+  bucket: S3Bucket
+): Pick<ExtendedStorage, 'resume' | 'unfinished' | 'abandon'> {
+  /** The oldest first. `undefined` if the key or the server does not allow such a listing. */
+  async function uploadsOf(prefix: string): Promise<Upload[] | undefined> {
+    return (await bucket.uploads(prefix))
+      ?.map(element => ({
+        path: bucket.keyOf(element),
+        uploadId: textOf(element, 'UploadId') ?? '',
+        storedAt: timeOf(element, 'Initiated')
+      }))
+      .filter(({ path }) => isPath(path))
+      .sort((a, b) => a.storedAt - b.storedAt)
+  }
+
+  async function abort({ path, uploadId }: Upload): Promise<void> {
+    const answer = await bucket.send('DELETE', path, { query: { uploadId } })
+    if (answer.status !== 204 && s3CodeOf(answer.text) !== 'NoSuchUpload') throw unexpected(answer)
+  }
+
+  async function begin(path: string): Promise<string> {
+    const made = await bucket.document('POST', path, 'InitiateMultipartUploadResult', {
+      query: { uploads: '' },
+      headers: { 'content-type': 'application/octet-stream' }
+    })
+    return textOf(made, 'UploadId') ?? ''
+  }
+
+  const signParts: Multipart['signParts'] = async ({ path, bytes }) => {
+    const uploads = await uploadsOf(path)
+    if (uploads === undefined) return 'not allowed'
+    const query = { uploadId: uploads[0]?.uploadId ?? (await begin(path)) }
+    const listed = await bucket.document('GET', path, 'ListPartsResult', { query })
+    const there = new Map(
+      elementsOf(listed, 'Part').map(part => [textOf(part, 'PartNumber'), part])
+    )
+    const all = Array.from({ length: Math.ceil(bytes / s3PartBytes) }, (_, index) => {
+      const [partNumber, offset] = [`${index + 1}`, index * s3PartBytes]
+      const [part = '', size] = [there.get(partNumber), Math.min(s3PartBytes, bytes - offset)]
+      const etag = textOf(part, 'Size') === `${size}` ? elementsOf(part, 'ETag')[0] : undefined
+      return { partNumber, offset, bytes: size, etag }
+    })
+    const missing = all.filter(({ etag }) => etag === undefined)
+    if (missing.length === 0) {
+      const parts = all.map(
+        ({ partNumber, etag }) =>
+          `<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag ?? ''}</ETag></Part>`
+      )
+      const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
+      await bucket.document('POST', path, 'CompleteMultipartUploadResult', {
+        query,
+        body,
+        extraMs: moveMs
+      })
+      // Two servers may each have begun one.
+      await Promise.all(uploads.slice(1).map(abort))
+    }
+    const signed = missing.slice(0, partsSignedMax).map(async ({ partNumber, offset, bytes }) => {
+      const headers = { 'content-length': `${bytes}` }
+      const url = await bucket.signedUrl('PUT', path, headers, { ...query, partNumber })
+      return { url, offset, bytes }
+    })
+    const offset = missing.reduce((rest, part) => rest - part.bytes, bytes)
+    return { parts: await Promise.all(signed), offset }
+  }
+
+  return {
+    resume: {
+      signParts: file =>
+        signParts(file).catch((error: unknown) => {
+          if (!isStoreError(error) || error.details['s3Code'] !== 'AccessDenied') throw error
+          return 'not allowed'
+        })
+    },
+    async *unfinished(user) {
+      for (const { path, storedAt } of (await uploadsOf(user === undefined ? '' : `${user}/`)) ??
+        [])
+        yield { path, bytes: 0, storedAt }
+    },
+    abandon: async path => void (await Promise.all(((await uploadsOf(path)) ?? []).map(abort)))
+  }
+}

@@ -1,0 +1,160 @@
+/** Files in a bucket of S3. Devices send and fetch the bytes themselves, by signed URLs. */
+import { OptionReader } from '../../../store/support/option-reader.ts'
+import { groupOf, isPath } from '../reference.ts'
+import {
+  arrivalsFolder,
+  isSelected,
+  marksFolder,
+  type FileStorage,
+  type Selection,
+  type StoredFile
+} from './file-storage.ts'
+import { S3Bucket, textOf, timeOf } from './s3-bucket.ts'
+import { fitsHeader, S3Keys, type S3Credentials } from './s3-keys.ts'
+import { s3Parts } from './s3-parts.ts'
+import { asMade } from './wrapped-storage.ts'
+
+/** The options of `s3Storage`. Nothing is taken from the environment. */
+export interface S3Options {
+  /** The URL of a bucket, or of a folder in it, that holds nothing else. Devices reach it too. */
+  readonly bucketUrl: string
+  /** Names a key that may list the bucket and its multipart uploads, and get, put and delete objects. */
+  readonly accessKeyId: string
+  /** The secret of that key. */
+  readonly secretAccessKey: string
+  /** The region of the bucket. @default 'us-east-1' */
+  readonly region?: string | undefined
+}
+
+/** The options of `s3Storage` for a key that changes, such as that of an IAM role. */
+export interface S3RoleOptions extends Pick<S3Options, 'bucketUrl' | 'region'> {
+  /**
+   * Gives the current key, as a credential provider of AWS's SDK does. It is called again before the
+   * key's `expiration`, each minute without one, and when S3 refuses the key.
+   */
+  readonly credentials: () => S3Credentials | PromiseLike<S3Credentials>
+}
+
+const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
+
+/**
+ * Keeps files in a bucket of S3, or of a server like it. A fixed key may have a `sessionToken`, but
+ * such a key ends, so a server that stays up needs `credentials`.
+ *
+ * @example const storage = s3Storage({ bucketUrl: 'https://s3.example/files', accessKeyId: 'app', secretAccessKey: secret })
+ */
+export function s3Storage(
+  options: (S3Options & Pick<S3Credentials, 'sessionToken'>) | S3RoleOptions
+): FileStorage
+/**
+ * The compiler takes the last signature for `Parameters<typeof s3Storage>`.
+ *
+ * @hidden
+ */
+export function s3Storage(options: S3Options): FileStorage
+/** @hidden */
+export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
+  const names = ['bucketUrl', ...keyNames, 'credentials', 'region']
+  const reader = new OptionReader('s3Storage options', options, names)
+  const url = needed(reader, 'bucketUrl').replace(/\/$/, '')
+  if (!URL.canParse(url)) reader.problem('ERR_OPTIONS', 'bucketUrl must be a whole URL')
+  const keys = new S3Keys(credentialsOf(reader))
+  const bucket = new S3Bucket(url, reader.text('region', 'us-east-1', 64), keys)
+  reader.finish()
+
+  async function* filesBelow(prefix: string, after = ''): AsyncGenerator<StoredFile> {
+    for await (const object of bucket.list(prefix, 'Contents', { after })) {
+      const [path, bytes] = [bucket.keyOf(object), Number(textOf(object, 'Size'))]
+      if (isPath(path)) yield { path, bytes, storedAt: timeOf(object, 'LastModified') }
+    }
+  }
+  /**
+   * A path begins with its user, so the files of a group take a listing for each user. SeaweedFS
+   * sorts folders by their names, with `ann/` before `ann-marie/`, and S3 the other way round. So only
+   * the order within one folder is left to the server.
+   */
+  async function* list(selection: Selection): AsyncGenerator<StoredFile> {
+    const { group, hasSubgroups, after } = selection
+    const users: string[] = []
+    for await (const user of bucket.list('', 'CommonPrefixes', { delimiter: '/' }))
+      users.push(bucket.keyOf(user, 'Prefix'))
+    for (const folder of users.sort()) {
+      if (folder.startsWith('.') || folder < after.slice(0, folder.length)) continue
+      const files = hasSubgroups
+        ? await sorted(filesBelow(`${folder}${group}`))
+        : filesBelow(`${folder}${group}/`, after)
+      for await (const file of files)
+        if (file.path > after && isSelected(selection, groupOf(file.path))) yield file
+    }
+  }
+  return asMade({
+    has: path => bucket.has(path),
+    sizes: async user => {
+      const sizes = new Map<string, number>()
+      for await (const { path, bytes } of filesBelow(`${user}/`)) sizes.set(path, bytes)
+      return sizes
+    },
+    read: async path => new URL(await bucket.signedUrl('GET', path)),
+    upload: {
+      sign: async ({ path, bytes }) => {
+        // All are signed, so the URL takes no other size, replaces no file, and stores no page.
+        const headers = { 'content-type': 'application/octet-stream', 'if-none-match': '*' }
+        return {
+          url: await bucket.signedUrl('PUT', path, { ...headers, 'content-length': String(bytes) }),
+          headers
+        }
+      }
+    },
+    deleteGroup: async group => {
+      for await (const { path } of list({ group, hasSubgroups: false, after: '' }))
+        await bucket.delete(path)
+    },
+    extended: {
+      ...s3Parts(bucket),
+      sizeOf: path => bucket.sizeOf(path),
+      readRange: (path, start, end) => bucket.read(path, start, end),
+      list,
+      copy: (from, to) => bucket.copy(from, to),
+      delete: async path => {
+        await bucket.putEmpty(`${marksFolder}/${path}`)
+        await bucket.delete(path)
+        await bucket.delete(`${arrivalsFolder}/${path}`)
+      },
+      isDeleted: path => bucket.has(`${marksFolder}/${path}`),
+      arrivals: {
+        has: path => bucket.has(`${arrivalsFolder}/${path}`),
+        add: path => bucket.putEmpty(`${arrivalsFolder}/${path}`)
+      }
+    }
+  })
+}
+
+const needed = (reader: OptionReader, name: string): string =>
+  reader.text(name, '', 4096, reader.get(name) ?? '')
+
+function credentialsOf(reader: OptionReader): () => unknown {
+  const given = reader.get('credentials')
+  if (given === undefined) {
+    const [accessKeyId, secretAccessKey] = [
+      needed(reader, 'accessKeyId'),
+      needed(reader, 'secretAccessKey')
+    ]
+    const sessionToken = reader.get('sessionToken')
+    if (sessionToken && !fitsHeader(sessionToken))
+      reader.problem('ERR_OPTIONS', 'sessionToken must be one line of at most 8192 characters')
+    return () => ({ accessKeyId, secretAccessKey, sessionToken })
+  }
+  if (typeof given !== 'function' || keyNames.some(name => reader.get(name) !== undefined))
+    reader.problem(
+      'ERR_OPTIONS',
+      `credentials must be a function, in place of ${keyNames.join(', ')}`
+    )
+  return () => (given as () => unknown)()
+}
+
+/** The files of one user, whom `userBytesMax` bounds. */
+async function sorted(files: AsyncIterable<StoredFile>): Promise<StoredFile[]> {
+  const all: StoredFile[] = []
+  for await (const file of files) all.push(file)
+  return all.sort((a, b) => (a.path < b.path ? -1 : 1))
+}

@@ -1,0 +1,63 @@
+/** Sends one request to S3 as an attempt of `BucketCalls`, and reads its body within the deadline. */
+import { silenceError, silenceMsMax, transientError } from '../../../store/support/bucket-calls.ts'
+import type { Attempt } from '../../../store/support/bucket-calls.ts'
+import { s3CodeOf, shortText } from '../answers.ts'
+
+export function unreachable(cause: unknown): never {
+  throw transientError('S3 cannot be reached. Check bucketUrl.', 'broken', cause)
+}
+
+/**
+ * Throws for an answer that asks for a retry. The last attempt returns that answer, so that the
+ * caller can name it.
+ */
+export async function fetchOnce(
+  url: string,
+  init: RequestInit,
+  { signal, isLast }: Attempt
+): Promise<Response> {
+  // The signal goes to `fetch` itself. That of a `Request` is lost when the garbage is collected.
+  const response = await fetch(url, { ...init, signal, redirect: 'manual' }).catch(unreachable)
+  const { status, headers } = response
+  if (status < 400 || status > 599) return response
+  const text = await shortText(response).catch(unreachable)
+  // Amazon answers 409 to a conditional write that has met another write.
+  const isThrottled = status === 429 || status === 503 || (status === 409 && init.method === 'PUT')
+  const isBroken =
+    (status >= 500 && status !== 501) || status === 408 || s3CodeOf(text) === 'RequestTimeout'
+  if (isLast || !(isThrottled || isBroken)) return new Response(text, { status, headers })
+  throw transientError(`S3 answered with ${status}.`, isThrottled ? 'throttled' : 'broken')
+}
+
+/** Amazon sends the status 200 before a long call has ended, and may then send an error as the body. */
+export function mustHaveNoLateError(text: string, { isLast }: Attempt): void {
+  if (!isLast && /^(InternalError|SlowDown|ServiceUnavailable)$/.test(s3CodeOf(text) ?? ''))
+    throw transientError('S3 has sent an error with the status 200.', 'broken')
+}
+
+/** A slow download may take any time, for as long as bytes arrive. */
+export async function wholeBody({ body }: Response, { progressed }: Attempt): Promise<Uint8Array> {
+  const parts: Uint8Array[] = []
+  for (const reader = body?.getReader(); ; progressed()) {
+    const part = (await reader?.read().catch(unreachable))?.value
+    if (part === undefined) return new Uint8Array(Buffer.concat(parts))
+    parts.push(part)
+  }
+}
+
+/** For a body that outlasts its call. The time for which the reader pauses does not count. */
+export function withReadDeadline(body: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
+  const reader = body.getReader()
+  return new ReadableStream({
+    pull: async controller => {
+      const timer = setTimeout(() => {
+        controller.error(silenceError(silenceMsMax))
+        reader.cancel().catch(() => undefined)
+      }, silenceMsMax)
+      const { value } = await reader.read().finally(() => clearTimeout(timer))
+      if (value === undefined) controller.close()
+      else controller.enqueue(value)
+    },
+    cancel: reason => reader.cancel(reason)
+  })
+}

@@ -1,0 +1,85 @@
+/**
+ * Deleted files in a bucket. The continuous backup does not copy that bucket, so a deleted file
+ * waits here for the backup's retention, and `dynamesh undo` can bring it back. No route reads it.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { FileStorage } from './file-storage.ts'
+import { timeOf, type S3Bucket } from './s3-bucket.ts'
+
+/** No user's folder has a name with a dot. */
+const folder = '.trash/'
+const clockKey = '.clock'
+
+export class S3Trash {
+  readonly #bucket: S3Bucket
+
+  constructor(bucket: S3Bucket) {
+    this.#bucket = bucket
+  }
+
+  /** Without `keeps`, nothing is added, but an erasure still finds what earlier runs have kept. */
+  around(storage: FileStorage, keeps: boolean): FileStorage {
+    const { extended } = storage
+    if (extended === undefined) return storage
+    return {
+      ...storage,
+      extended: {
+        ...extended,
+        delete: async path => {
+          if (keeps) await this.#keep(path)
+          await extended.delete(path)
+        },
+        eraseDeleted: async user => {
+          for await (const { key } of this.#list(`${folder}${user}/`))
+            await this.#bucket.delete(key)
+        }
+      }
+    }
+  }
+
+  has(path: string): Promise<boolean> {
+    return this.#bucket.has(folder + path)
+  }
+
+  restore(path: string, to: string): Promise<void> {
+    return this.#bucket.copy(folder + path, to)
+  }
+
+  /** A file must be old by both clocks, so that one start with a wrong date deletes nothing. */
+  async prune(retentionMs: number, signal: AbortSignal): Promise<void> {
+    let bucketNowMs: number | undefined
+    for await (const { key, storedAtMs } of this.#list(folder)) {
+      if (signal.aborted) return
+      if (storedAtMs + retentionMs > Date.now()) continue
+      bucketNowMs ??= await this.#nowMs()
+      if (storedAtMs + retentionMs <= bucketNowMs) await this.#bucket.delete(key)
+    }
+  }
+
+  async #keep(path: string): Promise<void> {
+    if (!(await this.#bucket.has(path))) return
+    try {
+      await this.#bucket.copy(path, folder + path)
+    } catch (error) {
+      // Another machine may have deleted the file meanwhile.
+      if (!cannotBeCopied(error) && (await this.#bucket.has(path))) throw error
+    }
+  }
+
+  async #nowMs(): Promise<number> {
+    await this.#bucket.putEmpty(clockKey)
+    for await (const { storedAtMs } of this.#list(clockKey)) return storedAtMs
+    return 0
+  }
+
+  async *#list(prefix: string): AsyncIterable<{ key: string; storedAtMs: number }> {
+    for await (const object of this.#bucket.list(prefix, 'Contents'))
+      yield { key: this.#bucket.keyOf(object), storedAtMs: timeOf(object, 'LastModified') }
+  }
+}
+
+/** An archived file must be deletable, and so must any file in a full bucket. An outage passes. */
+function cannotBeCopied(error: unknown): boolean {
+  const { status, s3Code } = isStoreError(error) ? error.details : {}
+  return status === 507 || /^(InvalidObjectState|NotImplemented)$|Quota/.test(String(s3Code))
+}

@@ -1,0 +1,259 @@
+/** What the routes and the app do with stored files: look them up, read, list, copy and delete them. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { OptionReader } from '../../../store/support/option-reader.ts'
+import { decrypt, hashOf, randomHex, storedBytes } from '../pieces.ts'
+import {
+  checkedPath,
+  checkedReference,
+  groupOf,
+  isPath,
+  missingError,
+  segmentOf,
+  segmentOfUser,
+  userOf,
+  type FileReference
+} from '../reference.ts'
+import type { FileState } from '../remote.ts'
+import {
+  isSelected,
+  type Announced,
+  type ExtendedStorage,
+  type FileStorage,
+  type Selection,
+  type StoredFile
+} from './file-storage.ts'
+import { Turns } from './turns.ts'
+import { Usage } from './usage.ts'
+import { wraps, wrapsUpload } from './wrapped-storage.ts'
+
+/** The options of `deleteGroup`. */
+export interface GroupOptions {
+  /**
+   * Includes the groups that a grant for this one covers: for `board:4` that is `board:4/notes` and
+   * `board:4:7`, and not `board:42`.
+   * @default false
+   */
+  readonly subgroups?: boolean | undefined
+}
+
+/** The options of `list`. */
+export interface FileListOptions extends GroupOptions {
+  /** The `next` of the page before. @default the first page */
+  readonly after?: string | undefined
+  /** The most files of a page, up to 10,000. @default 1,000 */
+  readonly limit?: number | undefined
+}
+
+/** A page of a group's files. */
+export interface FilePage {
+  /** In the order of their paths. */
+  readonly files: readonly StoredFile[]
+  /** Pass it as `after` for the next page. `undefined` on the last one. */
+  readonly next: string | undefined
+}
+
+/** What `deleteGroup` has deleted. */
+export interface DeletedFiles {
+  /** How many files. */
+  readonly files: number
+  /** Their size in the storage. */
+  readonly bytes: number
+}
+
+const deletesAtOnce = 8
+
+export class StoredFiles {
+  readonly storage: FileStorage
+  readonly usage: Usage
+  readonly turns: Turns = new Turns()
+
+  constructor(storage: FileStorage, userBytesMax: number) {
+    this.storage = storage
+    this.usage = new Usage(storage, userBytesMax)
+  }
+
+  get extended(): ExtendedStorage {
+    if (this.storage.extended !== undefined) return this.storage.extended
+    throw new StoreError('ERR_USAGE', 'This needs a storage from folderStorage or s3Storage.')
+  }
+
+  /** For a device that looks at a file. It drops nothing for the answer, so the size is enough. */
+  async stateOf(path: string): Promise<FileState> {
+    const { storage } = this
+    if (storage.extended === undefined || wraps(storage, 'has')) return this.#sureStateOf(path)
+    return this.#unlessDeleted(path, (await storage.extended.sizeOf(path)) !== undefined)
+  }
+
+  async #sureStateOf(path: string): Promise<FileState> {
+    return this.#unlessDeleted(path, await this.storage.has(path))
+  }
+
+  /** The mark is read last, so a file that is being deleted is never taken for a missing one. */
+  async #unlessDeleted(path: string, isStored: boolean): Promise<FileState> {
+    if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
+    // An upload was under way during the delete, or a backup has brought the bytes back.
+    if (isStored) await this.#remove(path)
+    // A device that knows no deletes must not send the file again either.
+    return { isStored: true, isDeleted: true }
+  }
+
+  /**
+   * For the device that sends the file. It gives a restored storage what that lacks, and must not
+   * bring back a file that the app has taken out of the folder or the bucket.
+   */
+  async stateOfUpload(path: string): Promise<FileState> {
+    const { arrivals } = this.storage.extended ?? {}
+    const [state, hasArrived] = await Promise.all([this.#sureStateOf(path), arrivals?.has(path)])
+    // A full disk takes no mark, and the file is stored all the same. The next question tries again.
+    if (state.isStored && !state.isDeleted && !hasArrived) await arrivals?.add(path).catch(() => {})
+    return hasArrived === true ? { ...state, isStored: true } : state
+  }
+
+  /** The bytes, or their URL, by the `read` of the storage. Throws `ERR_NOT_FOUND`. */
+  async read(path: string): Promise<ReadableStream<Uint8Array> | URL> {
+    if ((await this.storage.extended?.isDeleted(path)) === true) throw missingError(true)
+    const found = await this.storage.read(path)
+    if (found === undefined) throw missingError(false)
+    return found
+  }
+
+  async get(given: unknown): Promise<Blob> {
+    const file = checkedReference(given)
+    // An app may bound its memory by `size`, which the user has written. So that is checked first.
+    const bytes = await this.sizeOf(file.path)
+    if (bytes !== storedBytes(file)) throw mismatchError()
+    await this.mustBeGiven(file.path)
+    const body = bytes === 0 ? null : await this.extended.readRange(file.path, 0, bytes)
+    const stored = await new Response(body).blob()
+    if ((await hashOf(stored)) !== file.hash) throw mismatchError()
+    const plain = file.key === undefined ? stored : await decrypt(stored, file.key)
+    return new Blob([plain], { type: file.type })
+  }
+
+  /** A wrapper of `read` may withhold a file, also where the bytes take another way. */
+  async mustBeGiven(path: string): Promise<void> {
+    const found = wraps(this.storage, 'read') ? await this.read(path) : undefined
+    if (!(found instanceof URL)) await found?.cancel()
+  }
+
+  async copyBytes(from: string, file: Announced): Promise<void> {
+    const { storage, extended } = this
+    const { upload } = storage
+    await this.mustBeGiven(from)
+    if (!wrapsUpload(storage)) return extended.copy(from, file.path)
+    // A wrapper of `sign` sees no bytes, but it may refuse the file.
+    if ('sign' in upload) return upload.sign(file).then(() => extended.copy(from, file.path))
+    const found = await this.read(from)
+    const body = found instanceof URL ? await extended.readRange(from, 0, file.bytes) : found
+    await upload.write(file, body).finally(() => void body.cancel().catch(() => {}))
+  }
+
+  /** Throws `ERR_NOT_FOUND`. */
+  async sizeOf(path: string): Promise<number> {
+    const { sizeOf, isDeleted } = this.extended
+    const [bytes, isGone] = await Promise.all([sizeOf(path), isDeleted(path)])
+    if (isGone || bytes === undefined) throw missingError(isGone)
+    return bytes
+  }
+
+  async delete(file: unknown): Promise<void> {
+    const path = checkedPath(file)
+    await this.turns.run(path, async () => {
+      await this.#remove(path)
+      await this.extended.abandon(path)
+    })
+  }
+
+  async copy(given: unknown, group: unknown): Promise<FileReference> {
+    const file = checkedReference(given)
+    const path = `${userOf(file.path)}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    const bytes = await this.sizeOf(file.path)
+    await this.copyBytes(file.path, { path, bytes, hash: file.hash })
+    this.usage.stored(path, bytes)
+    return { ...file, path }
+  }
+
+  async list(group: unknown, options: unknown): Promise<FilePage> {
+    const reader = new OptionReader('list options', options, ['subgroups', 'after', 'limit'])
+    const [limit, after] = [
+      reader.integer('limit', 1000, 1, 10_000),
+      reader.text('after', '', 4096)
+    ]
+    if (after !== '' && !isPath(after))
+      reader.problem('ERR_OPTIONS', 'after must be the next of a page')
+    const files: StoredFile[] = []
+    for await (const file of this.extended.list(selectionOf(group, reader, after))) {
+      if (files.length === limit) return { files, next: files.at(-1)?.path }
+      files.push(file)
+    }
+    return { files, next: undefined }
+  }
+
+  /** The files of a user, with those that are half uploaded. */
+  async pathsOf(user: string): Promise<readonly string[]> {
+    const [segment, paths] = [segmentOfUser(user), new Set<string>()]
+    for await (const { path } of this.storage.extended?.unfinished(segment) ?? []) paths.add(path)
+    for (const path of (await this.storage.sizes(segment)).keys()) paths.add(path)
+    return [...paths]
+  }
+
+  async eraseDeleted(user: string): Promise<void> {
+    await this.storage.extended?.eraseDeleted?.(segmentOfUser(user))
+  }
+
+  async deleteGroup(group: unknown, options: unknown): Promise<DeletedFiles> {
+    const reader = new OptionReader('deleteGroup options', options, ['subgroups'])
+    // `board:${id}` with an empty id must not delete the files of all boards.
+    if (reader.get('subgroups') === true && /[:/]$/.test(String(group)))
+      reader.problem('ERR_OPTIONS', 'with subgroups, the group must not end in a colon or a slash')
+    const selection = selectionOf(group, reader, '')
+    const deleted = { files: 0, bytes: 0 }
+    if (this.storage.extended === undefined && !selection.hasSubgroups) {
+      await this.storage.deleteGroup(selection.group).finally(() => this.usage.reset())
+      return deleted
+    }
+    for await (const upload of this.extended.unfinished())
+      if (isSelected(selection, groupOf(upload.path))) await this.delete(upload)
+    // The workers share one iterator, which the first failure ends.
+    const files = wraps(this.storage, 'deleteGroup')
+      ? this.#deletedByWrapper(selection)
+      : this.extended.list(selection)
+    const work = async (): Promise<void> => {
+      for await (const { path, bytes } of files) {
+        await this.#remove(path)
+        deleted.files += 1
+        deleted.bytes += bytes
+      }
+    }
+    for (const worker of await Promise.allSettled(Array.from({ length: deletesAtOnce }, work)))
+      if (worker.status === 'rejected') throw worker.reason
+    return deleted
+  }
+
+  /** The wrapper comes first, since it may archive the files or keep some. The others get marks. */
+  async *#deletedByWrapper(selection: Selection): AsyncGenerator<StoredFile> {
+    const files: StoredFile[] = []
+    for await (const file of this.extended.list(selection)) files.push(file)
+    for (const group of new Set([selection.group, ...files.map(({ path }) => groupOf(path))]))
+      await this.storage.deleteGroup(group)
+    for (const file of files) if (!(await this.storage.has(file.path))) yield file
+  }
+
+  async #remove(path: string): Promise<void> {
+    await this.extended.delete(path)
+    this.usage.deleted(path)
+  }
+}
+
+function mismatchError(): StoreError {
+  return new StoreError(
+    'ERR_VALUE_MALFORMED',
+    'The stored file does not match its reference. If nobody has changed the reference, restore the file from a backup.'
+  )
+}
+
+function selectionOf(group: unknown, reader: OptionReader, after: string): Selection {
+  const hasSubgroups = reader.boolean('subgroups', false)
+  reader.finish()
+  return { group: segmentOf(group, 'group'), hasSubgroups, after }
+}

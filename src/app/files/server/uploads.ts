@@ -1,0 +1,243 @@
+/**
+ * Takes files. A folder takes one whole, or in parts by the core protocol of tus 1.0. For S3 the
+ * handler signs a URL for the whole file, or one for each part of a multipart upload.
+ */
+import { Counts } from '../../../dynamo/core/containers/counts.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { readBefore } from '../../http/body.ts'
+import { Refusal } from '../../http/failures.ts'
+import { mediaTypeOf } from '../answers.ts'
+import { missingError, userOf } from '../reference.ts'
+import { tusHeaders, type Permit } from '../remote.ts'
+import { permitMs, s3PartBytes, type Announced, type Appending } from './file-storage.ts'
+import type { StoredFiles } from './stored-files.ts'
+import { wrapsUpload } from './wrapped-storage.ts'
+
+const uploadsOfUserMax = 8
+/** Between two of its requests, an upload keeps its room for so long. */
+const pauseMs = 30_000
+/** The parts of an upload are dropped when it has stood still for so long. */
+const unfinishedMs = 7 * 86_400_000
+const cleanEveryMs = 3_600_000
+
+export class Uploads {
+  readonly #files: StoredFiles
+  readonly #silenceMs: number
+  readonly #report: (error: unknown) => void
+  readonly #running = new Counts<string>()
+  #cleanedAt = -Infinity
+  #hasReportedParts = false
+
+  constructor(files: StoredFiles, silenceMs: number, report: (error: unknown) => void) {
+    this.#files = files
+    this.#silenceMs = silenceMs
+    this.#report = report
+  }
+
+  /** Says where the bytes go. `takesParts` is false for a device that can only send them whole. */
+  announce(file: Announced, takesParts: boolean): Promise<Permit> {
+    return this.#unlessStored(file, async () => {
+      const { storage, usage } = this.#files
+      const resume = takesParts ? storage.extended?.resume : undefined
+      if (!('sign' in storage.upload)) {
+        await usage.reserve(file)
+        const isResumable = resume !== undefined && 'offsetOf' in resume
+        return { isStored: false, ...(isResumable && { offset: await this.#offsetOf(file) }) }
+      }
+      await usage.reserve(file, permitMs)
+      const isInParts = file.bytes > s3PartBytes && !wrapsUpload(storage)
+      if (resume !== undefined && 'signParts' in resume && isInParts) {
+        const signed = await resume.signParts(file)
+        if (signed === 'not allowed') this.#reportParts()
+        else return signed.parts.length > 0 ? { isStored: false, ...signed } : this.#stored(file)
+      }
+      return { isStored: false, ...(await storage.upload.sign(file)) }
+    })
+  }
+
+  copy(file: Announced, from: string): Promise<Permit> {
+    return this.#unlessStored(file, async () => {
+      const files = this.#files
+      if ((await files.sizeOf(from)) !== file.bytes)
+        throw new Refusal(
+          422,
+          'ERR_VALUE_MALFORMED',
+          'The file has another size than its reference.'
+        )
+      await files.usage.reserve(file, Infinity)
+      await this.#counted(file, () => files.copyBytes(from, file)).catch((error: unknown) =>
+        this.#failed(file, error)
+      )
+      return this.#stored(file)
+    })
+  }
+
+  put(file: Announced, request: Request): Promise<Permit> {
+    const { storage, usage } = this.#files
+    const way = storage.upload
+    if ('sign' in way) return this.announce(file, false)
+    return this.#unlessStored(file, async overtaken => {
+      await usage.reserve(file, Infinity)
+      const body = partsOf(request, this.#silenceMs, overtaken)
+      await this.#counted(file, () => way.write(file, body)).catch((error: unknown) =>
+        this.#failed(file, error)
+      )
+      // An earlier attempt may have left parts.
+      await storage.extended?.abandon(file.path)
+      return this.#stored(file)
+    })
+  }
+
+  /** `HEAD` and `PATCH` of tus. */
+  async resume(file: Announced, request: Request, method: string): Promise<Response> {
+    const { usage } = this.#files
+    const given = method === 'PATCH' ? offsetIn(request) : undefined
+    const { isDeleted, offset = file.bytes } = await this.#unlessStored(file, async overtaken => {
+      const known = await this.#offsetOf(file)
+      if (given === undefined) return { isStored: false, offset: known }
+      if (given !== known)
+        throw new Refusal(409, 'ERR_CONFLICT', `The upload goes on at the byte ${known}.`)
+      await usage.reserve(file, Infinity)
+      const body = partsOf(request, this.#silenceMs, overtaken)
+      const reached = await this.#counted(file, () => this.#append(file, known, body))
+        // Only an upload that has bytes here needs its room.
+        .finally(() => usage.hold(file.path, known > 0 ? pauseMs : 0))
+      if (reached > 0) usage.hold(file.path, pauseMs)
+      return reached === file.bytes ? this.#stored(file) : { isStored: false, offset: reached }
+    })
+    if (isDeleted) throw missingError(true)
+    const headers = { 'upload-offset': `${offset}`, 'upload-length': `${file.bytes}` }
+    return new Response(null, { status: 204, headers })
+  }
+
+  /** The device has given the upload up. */
+  abandon(path: string): Promise<void> {
+    const files = this.#files
+    return files.turns.run(path, async () => {
+      await files.storage.extended?.abandon(path)
+      if (await files.storage.has(path)) files.usage.stored(path)
+      else files.usage.release(path)
+    })
+  }
+
+  #append(file: Announced, offset: number, body: AsyncIterable<Uint8Array>): Promise<number> {
+    const { upload } = this.#files.storage
+    return 'write' in upload && wrapsUpload({ upload })
+      ? this.#appending.append(file, offset, body, whole => upload.write(file, whole))
+      : this.#appending.append(file, offset, body)
+  }
+
+  get #appending(): Appending {
+    const { resume } = this.#files.extended
+    if ('append' in resume) return resume
+    throw new Refusal(400, 'ERR_USAGE', 'The bytes go to the URLs that POST names.')
+  }
+
+  /** More bytes than the file has were announced as another file. */
+  async #offsetOf({ path, bytes }: Announced): Promise<number> {
+    const offset = await this.#appending.offsetOf(path)
+    if (offset <= bytes) return offset
+    await this.#files.extended.abandon(path)
+    return 0
+  }
+
+  #unlessStored(
+    { path }: Announced,
+    work: (overtaken: AbortSignal) => Promise<Permit>
+  ): Promise<Permit> {
+    this.#cleanIfDue()
+    const files = this.#files
+    return files.turns.run(path, async overtaken => {
+      const state = await files.stateOfUpload(path)
+      if (state.isStored && !state.isDeleted) files.usage.stored(path)
+      return state.isStored ? state : work(overtaken)
+    })
+  }
+
+  /** Another server may have deleted the file while it arrived. */
+  #stored({ path }: Announced): Promise<Permit> {
+    this.#files.usage.stored(path)
+    return this.#files.stateOfUpload(path)
+  }
+
+  #failed({ path }: Announced, error: unknown): never {
+    this.#files.usage.hold(path, 0)
+    throw error
+  }
+
+  async #counted<Result>({ path }: Announced, work: () => Promise<Result>): Promise<Result> {
+    const user = userOf(path)
+    if ((this.#running.get(user) ?? 0) >= uploadsOfUserMax)
+      throw new Refusal(429, 'ERR_OVERLOADED', `A user may send ${uploadsOfUserMax} files at once.`)
+    this.#running.add(user, 1)
+    return work().finally(() => this.#running.add(user, -1))
+  }
+
+  #reportParts(): void {
+    if (this.#hasReportedParts) return
+    this.#hasReportedParts = true
+    const message =
+      'S3 does not list multipart uploads, so a large upload that breaks off begins again. ' +
+      'Allow the key ListBucketMultipartUploads, ListMultipartUploadParts and AbortMultipartUpload.'
+    this.#report(new StoreError('ERR_IO', message))
+  }
+
+  /** Uploads start the cleaning, so the handler has no timer that an app would have to stop. */
+  #cleanIfDue(): void {
+    const { extended } = this.#files.storage
+    if (extended === undefined || performance.now() - this.#cleanedAt < cleanEveryMs) return
+    this.#cleanedAt = performance.now()
+    const clean = async (): Promise<void> => {
+      for await (const { path, storedAt } of extended.unfinished())
+        if (Date.now() - storedAt > unfinishedMs) await extended.abandon(path)
+    }
+    // The upload that has started this meets the same fault, and reports it.
+    clean().catch(() => {})
+  }
+}
+
+function offsetIn(request: Request): number {
+  const { headers } = request
+  if (headers.get('tus-resumable') !== tusHeaders['tus-resumable'])
+    throw new Refusal(412, 'ERR_USAGE', 'A part needs Tus-Resumable: 1.0.0.', {
+      'tus-version': tusHeaders['tus-resumable']
+    })
+  if (mediaTypeOf(request) !== tusHeaders['content-type'])
+    throw new Refusal(415, 'ERR_USAGE', `A part has the type ${tusHeaders['content-type']}.`)
+  const offset = headers.get('upload-offset') ?? ''
+  if (!/^\d{1,15}$/.test(offset)) throw new Refusal(400, 'ERR_USAGE', 'A part needs Upload-Offset.')
+  return Number(offset)
+}
+
+/**
+ * The body. It ends early if the client breaks off or falls silent, which the storage notices. Any
+ * other error is passed on, such as that of a body parser or of a framework's limit on bodies.
+ */
+async function* partsOf(
+  { body, bodyUsed, signal }: Request,
+  silenceMs: number,
+  overtaken: AbortSignal
+): AsyncGenerator<Uint8Array> {
+  if (bodyUsed) throw readBefore()
+  if (body === null) return
+  const unlessBrokenOff = (error: unknown): undefined => {
+    if (signal.aborted || Reflect.get(Object(error), 'code') === 'ECONNRESET') return undefined
+    throw error
+  }
+  const reader = body.getReader()
+  const giveUp = (): void => void reader.cancel().catch(() => {})
+  overtaken.addEventListener('abort', giveUp)
+  try {
+    while (!overtaken.aborted) {
+      const timer = setTimeout(giveUp, silenceMs)
+      const part = await reader
+        .read()
+        .catch(unlessBrokenOff)
+        .finally(() => clearTimeout(timer))
+      if (part?.value === undefined) return
+      yield part.value
+    }
+  } finally {
+    giveUp()
+  }
+}

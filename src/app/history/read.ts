@@ -1,0 +1,64 @@
+/** Reads the history of an entry, in a page or a back end. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionReads, Entry } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Live } from '../../store/support/live.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { following } from '../runtime/work.ts'
+import { boundsOf, linesOf, type StoredLine } from './stored.ts'
+import type { HistoryLine, HistoryState, ReadHistoryOptions } from '../model/history-types.ts'
+
+/** What `historyOf` returns. */
+export interface EntryHistory<Value = unknown> {
+  /**
+   * Reads the lines, the newest first.
+   *
+   * @example const [newest] = await historyOf(items, 'milk').lines()
+   */
+  lines(): Promise<readonly HistoryLine<Value>[]>
+  /**
+   * Returns a live value of the lines.
+   *
+   * @example historyOf(items, 'milk').live().subscribe(({ lines }) => render(lines))
+   */
+  live(): Live<HistoryState<Value>>
+}
+
+/**
+ * Returns the history of an entry, also of a deleted one. Its collection needs the option `history`
+ * in the model. Throws `ERR_OPTIONS`.
+ *
+ * @example const ofMilk = historyOf(items, 'milk', { limit: 20 })
+ */
+export function historyOf<Value>(
+  collection: CollectionReads<Value>,
+  id: string,
+  options?: ReadHistoryOptions
+): EntryHistory<Value> {
+  if (!('peer' in Object(collection)) || typeof id !== 'string')
+    throw new StoreError('ERR_OPTIONS', 'A history needs a collection, and the id of an entry.')
+  const reader = new OptionReader('history options', options, ['limit'])
+  const limit = reader.integer('limit', 100, 1, 10_000)
+  reader.finish()
+  const stored = linesOf(collection.peer as Peer, collection.list)
+  const range = { ...boundsOf(collection.list, id), reverse: true, limit }
+  return {
+    lines: async () => (await stored.entries(range)).entries.map(lineOf<Value>),
+    live: () => {
+      const listed = stored.live(range)
+      const states = new WeakMap<object, HistoryState<Value>>()
+      return following([listed], () => {
+        const now = listed.snapshot()
+        const { entries, isKnown, error } = now
+        const state = states.get(now) ?? { lines: entries.map(lineOf<Value>), isKnown, error }
+        states.set(now, state)
+        return state
+      })
+    }
+  }
+}
+
+function lineOf<Value>({ id, value }: Entry<StoredLine>): HistoryLine<Value> {
+  const { entry: _entry, last: _last, source: _source, ...line } = value
+  return { id, ...line } as HistoryLine<Value>
+}

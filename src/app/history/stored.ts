@@ -1,0 +1,35 @@
+/** Where the lines of an entry are stored, and in which form. */
+import type { Codec, CodecCollection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { hashOf } from '../model/ids.ts'
+import { historyOfName } from '../../store/support/history-names.ts'
+import type { HistoryLine } from '../model/history-types.ts'
+
+export interface StoredLine extends Omit<HistoryLine, 'id' | 'before' | 'after'> {
+  /** The id of the entry, for an operator who looks at the list. */
+  readonly entry: string
+  readonly before?: unknown
+  readonly after?: unknown
+  /** The place and the id of its last change. */
+  readonly last: readonly [place: string, changeId: string]
+  /** Names the device and the server that a burst has come through. */
+  readonly source: string
+}
+
+/** Subgroups share the list of their team or user. So the key of a line fits, whatever a page names. */
+export function linesOf(peer: Peer, list: string): CodecCollection<StoredLine> {
+  const [, name = '', group] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
+  const all = peer.collection<StoredLine>(historyOfName(name), {
+    codec: json<unknown>() as Codec<StoredLine>,
+    merge: lines => lines.reduce((one, other) => (other.last[0] > one.last[0] ? other : one)),
+    checkMerge: false
+  })
+  return group === undefined ? all : all.in(group.replaceAll('\\:', ':'))
+}
+
+/** The id of a line is `from`, and then the place of its first change. */
+export function boundsOf(list: string, id: string): { readonly from: string; readonly to: string } {
+  const hash = hashOf(JSON.stringify([list, id]))
+  return { from: `${hash}:`, to: `${hash};` }
+}

@@ -1,0 +1,157 @@
+/**
+ * Holds each user to the rates of their login, and bounds what is open or held at a time, for each
+ * user and for all together.
+ */
+import { Allowance } from '../../dynamo/core/allowance.ts'
+import { Counts } from '../../dynamo/core/containers/counts.ts'
+import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../dynamo/core/limits.ts'
+import type { Limits } from '../../dynamo/core/members/ticket.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { Refusal } from './failures.ts'
+
+/** Requests that one user, and that all users, may have under way. Streams are counted apart. */
+export const requestsAtOnceMax = { ofUser: 128, ofAll: 1024 } as const
+/** Bytes of bodies and answers that one user, and that all users, may have on their way. */
+export const heldBytesMax = { ofUser: 128 * 1024 * 1024, ofAll: 256 * 1024 * 1024 } as const
+/** A request that holds no more than this is never refused for its bytes. */
+export const smallBytesMax: number = 64 * 1024
+const streamsOfUserDefault = 64
+/** Users whose rates are remembered. */
+const usersMax = 65_536
+
+export interface User {
+  readonly user: string
+  readonly limits: Partial<Limits>
+}
+
+/** One request that was let in. */
+export interface Admission {
+  /**
+   * Counts further work of the request. It is never refused, but later requests of the user wait
+   * for it.
+   */
+  charge(requests: number, writtenBytes: number): void
+  /**
+   * Says how many bytes the request holds now. Throws `ERR_OVERLOADED` if it ceases to be small
+   * while there is no room. A large request may grow, so that no answer breaks off midway.
+   */
+  hold(bytes: number): void
+  /** True while it holds no more than {@link smallBytesMax}. */
+  isSmall(): boolean
+  /** False while the user, or all users together, hold as many bytes as they may. */
+  hasRoom(): boolean
+  /** Frees its place and its bytes. It may be called twice. */
+  end(): void
+}
+
+export class Accounts {
+  readonly #streamsMax: number
+  readonly #rates = new RecentMap<
+    string,
+    { readonly requests: Allowance; readonly bytes: Allowance }
+  >(usersMax)
+  readonly #requests = new Places('requests under way')
+  readonly #streams = new Places('open streams')
+  readonly #bytesOfUsers = new Counts<string>()
+  #bytesOfAll = 0
+
+  constructor(streamsMax: number) {
+    this.#streamsMax = streamsMax
+  }
+
+  /**
+   * Throws `ERR_OVERLOADED`: with 429 if the user is past a limit, and with 503 if the server is.
+   */
+  admit({ user, limits }: User, kind: 'read' | 'write' | 'stream'): Admission {
+    const {
+      requestsPerSecond = requestsPerSecondDefault,
+      writtenBytesPerSecond = writtenBytesPerSecondDefault
+    } = limits
+    const rates = this.#rates.get(user) ?? { requests: new Allowance(), bytes: new Allowance() }
+    this.#rates.set(user, rates)
+    const nowMs = performance.now()
+    const waitMs = Math.max(
+      rates.requests.waitMs(nowMs, requestsPerSecond),
+      kind === 'write' ? rates.bytes.waitMs(nowMs, writtenBytesPerSecond) : 0
+    )
+    if (waitMs > 0)
+      throw overloaded(429, 'This login is past its rate of requests or of written bytes.', waitMs)
+    rates.requests.use(1)
+    const free =
+      kind === 'stream'
+        ? this.#streams.take(user, limits.watches ?? streamsOfUserDefault, this.#streamsMax)
+        : this.#requests.take(user, requestsAtOnceMax.ofUser, requestsAtOnceMax.ofAll)
+    const charge = (requests: number, writtenBytes: number): void => {
+      rates.requests.use(requests)
+      rates.bytes.use(writtenBytes)
+    }
+    let [heldBytes, hasEnded] = [0, false]
+    const hasRoom = (): boolean => !this.#isFull(user) && this.#bytesOfAll < heldBytesMax.ofAll
+    const isSmall = (): boolean => heldBytes <= smallBytesMax
+    const hold = (bytes: number): void => {
+      if (hasEnded) return
+      if (isSmall() && bytes > smallBytesMax && !hasRoom()) throw this.#noRoom(user)
+      this.#bytesOfUsers.add(user, bytes - heldBytes)
+      this.#bytesOfAll += bytes - heldBytes
+      heldBytes = bytes
+    }
+    const end = (): void => {
+      hold(0)
+      hasEnded = true
+      free()
+    }
+    return { charge, hold, isSmall, hasRoom, end }
+  }
+
+  #isFull(user: string): boolean {
+    return (this.#bytesOfUsers.get(user) ?? 0) >= heldBytesMax.ofUser
+  }
+
+  #noRoom(user: string): Refusal {
+    return this.#isFull(user)
+      ? overloaded(
+          429,
+          `This login has ${heldBytesMax.ofUser} bytes of bodies and answers on their way, ` +
+            'and may have no more.'
+        )
+      : overloaded(
+          503,
+          'The server has as many bytes of bodies and answers on their way as it takes.'
+        )
+  }
+}
+
+class Places {
+  readonly #what: string
+  readonly #ofUsers = new Counts<string>()
+  #taken = 0
+
+  constructor(what: string) {
+    this.#what = what
+  }
+
+  /** Returns the function that frees the place. */
+  take(user: string, ofUserMax: number, ofAllMax: number): () => void {
+    if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
+      throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)
+    if (this.#taken >= ofAllMax)
+      throw overloaded(503, `The server has as many ${this.#what} as it takes.`)
+    let isTaken = true
+    this.#count(user, 1)
+    return () => {
+      if (isTaken) this.#count(user, -1)
+      isTaken = false
+    }
+  }
+
+  #count(user: string, change: number): void {
+    this.#ofUsers.add(user, change)
+    this.#taken += change
+  }
+}
+
+export function overloaded(status: number, why: string, waitMs = 1000): Refusal {
+  return new Refusal(status, 'ERR_OVERLOADED', `${why} Try again later.`, {
+    'retry-after': String(Math.ceil(waitMs / 1000))
+  })
+}

@@ -1,0 +1,41 @@
+/** What a route gets: a request that has been let in, and what it needs to answer it. */
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import type { Admission } from './accounts.ts'
+import type { Failure } from './failures.ts'
+import type { Login } from './login.ts'
+import type { Settings } from './options.ts'
+import type { Target } from './target.ts'
+
+export interface Call extends Omit<Admission, 'end'> {
+  readonly peer: Peer
+  readonly settings: Settings
+  readonly request: Request
+  readonly target: Target
+  readonly login: Login
+  /** Asks the application again. Throws like the first time. */
+  loginAgain(): Promise<Login>
+  /** Reads the body, and counts it against the user's rate. */
+  body(): Promise<Uint8Array>
+  /** Makes a write that may add `key` to its list, unless that list is full. */
+  adding<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result>
+  /** Runs a read whose size is not known yet, when it is its turn. */
+  inTurn<Result>(read: () => Promise<Result>): Promise<Result>
+  /** Makes a write that keeps decoded values of this weight, when the heap has room for them. */
+  decoding<Result>(weight: number, write: () => Promise<Result>): Promise<Result>
+  /** Tells the application of a stored value that cannot be shown, once for each version. */
+  reportHidden(item: Pick<RangeEntry, 'key' | 'siblings'>, error: StoreError): void
+  /**
+   * What the client may know of an error. The application is told if it is a fault of the server.
+   */
+  failure(error: unknown): Failure
+}
+
+/**
+ * The context that a write was sent with. An empty header, as from a shell variable that is not
+ * set, is none.
+ */
+export function contextOf({ request }: Call): string | undefined {
+  return request.headers.get('dynamesh-context') || undefined
+}

@@ -1,0 +1,33 @@
+/**
+ * The handler writes as a member, which no server checks. So it asks its peer's check itself, with
+ * the grants of the login, and a model holds over HTTP as it does for a page.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { hasLabels } from '../../dynamo/core/members/grants.ts'
+import type { EntryWrite } from '../../store/api/collections.ts'
+import { judgeOn } from '../../store/peer/operations/write-check.ts'
+import type { Call } from './call.ts'
+
+/** Throws `ERR_REJECTED` or `ERR_DEFERRED`. Without `siblings`, the write replaces what was read. */
+export type Check = (write: Partial<EntryWrite>) => void
+
+/** An app without a model has no check, and its writes need no further read. */
+export async function checkOf(call: Call, key: Uint8Array): Promise<Check | undefined> {
+  const { peer, login, target } = call
+  const judge = judgeOn(peer)
+  if (judge === undefined && !hasLabels(login.grants)) return undefined
+  if (judge === undefined)
+    throw new StoreError(
+      'ERR_DEFERRED',
+      "The peer of this handler lacks the app's model, so it cannot check this write."
+    )
+  // The local copy will not do, because the entry may have changed at other servers.
+  const r = peer.members().filter(({ durable }) => durable).length > 1 ? 2 : undefined
+  const read = await call.inTurn(() => peer.get(key, { r, timeoutMs: target.options.timeoutMs }))
+  return ({ siblings = read.siblings, value, expiresAt }) => {
+    const verdict = judge(login.grants, key, { siblings, value, expiresAt })
+    if (verdict === undefined) return
+    const code = verdict.status === 'rejected' ? 'ERR_REJECTED' : 'ERR_DEFERRED'
+    throw new StoreError(code, verdict.reason, { details: { reason: verdict.reason } })
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * The routes of collections, which deal in plain JSON. Siblings are merged, so a client needs no
+ * context.
+ *
+ * A collection with a codec also takes one, to replace only what was read. A data type has no use
+ * for it, and refuses it.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import type { PutResult } from '../../store/api/requests.ts'
+import { keyBytes, partBytes } from '../../store/support/key-input.ts'
+import { jsonOf } from './body.ts'
+import { contextOf, type Call } from './call.ts'
+import { checkOf, type Check } from './checked-writes.ts'
+import { entryRow, plainError, shownEntry } from './entries.ts'
+import { eventsReply } from './events.ts'
+import { exactly } from './exact-codec.ts'
+import { Refusal } from './failures.ts'
+import { notFound, notFoundReply, plainWrite } from './keys.ts'
+import { mustGrantKey, mustGrantList } from './login.ts'
+import { patched } from './merge-patch.ts'
+import { pageReply } from './pages.ts'
+import { contextReply, jsonReply, type Reply } from './replies.ts'
+import { untyped } from './untyped.ts'
+import { decodableWeightOf, weightOf } from './weights.ts'
+import { mustBeMergePatch, mustBeWholeValue, mustNotBeJsonPatch } from './write-headers.ts'
+
+interface Opened {
+  readonly collection: Collection<unknown>
+  readonly kind: 'data type' | 'codec' | 'untyped'
+}
+
+interface OpenedEntry extends Opened {
+  readonly id: string
+  readonly key: Uint8Array
+}
+
+export async function getEntry(call: Call): Promise<Reply> {
+  const { collection, kind, id, key } = entryOf(call)
+  mustGrantKey(call.login, key, 'read')
+  const { siblings, context, from } = await call.peer.get(key, {
+    ...call.target.options,
+    signal: call.request.signal
+  })
+  const { value, error } = shownEntry(call, collection, id, { key, siblings })
+  if (value === undefined && error !== undefined) throw error
+  if (value === undefined && kind === 'codec') return notFoundReply(call, context)
+  if (value === undefined) throw notFound()
+  const entry = { id, value, from, unreadable: error && plainError(error) }
+  // A context would let a write replace the sibling that could not be read.
+  return kind === 'codec' && error === undefined ? contextReply(entry, context) : jsonReply(entry)
+}
+
+export async function putEntry(call: Call): Promise<Reply> {
+  const { collection, kind, id, key, context } = await writableOf(call, true)
+  if (context === undefined) mustGrantKey(call.login, key, 'read')
+  mustBeWholeValue(call.request)
+  const body = await call.body()
+  const { options } = call.target
+  const weight = weightOf(body) + (context === undefined ? await storedWeightOf(call, key) : 0)
+  const result = await call.decoding(weight, async () => {
+    const value = jsonOf(body)
+    return call.adding(key, (): Promise<PutResult> => {
+      if (kind === 'data type') return collection.put(id, value, options)
+      if (context !== undefined) return collection.put(id, context, value, options)
+      return collection.update(id, () => value, { expiresAt: Infinity, ...options })
+    })
+  })
+  return writeReply(kind, result)
+}
+
+export async function patchEntry(call: Call): Promise<Reply> {
+  const { collection, kind, id, key } = await writableOf(call, false)
+  const of = call.settings.collections.get(call.target.text('collection'))?.of
+  const type = of !== undefined && 'inner' in of ? of.inner : of
+  mustGrantKey(call.login, key, 'read')
+  mustBeMergePatch(call.request)
+  const body = await call.body()
+  const result = await call.decoding(
+    weightOf(body) + (await storedWeightOf(call, key)),
+    async () => {
+      const patch = jsonOf(body)
+      mustNotBeJsonPatch(call.request, patch)
+      return collection.update(
+        id,
+        value => (value === undefined ? undefined : patched(value, patch, type)),
+        call.target.options
+      )
+    }
+  )
+  if (result === undefined) throw notFound()
+  return writeReply(kind, result)
+}
+
+export async function deleteEntry(call: Call): Promise<Reply> {
+  const { collection, kind, id, key, context } = await writableOf(call, true)
+  mustGrantKey(call.login, key, 'read')
+  const { options } = call.target
+  const { existed, durable } = await (kind === 'data type'
+    ? collection.delete(id, options)
+    : collection.delete(id, context, { ...options, force: context === undefined }))
+  return jsonReply({ existed, durable })
+}
+
+export function getEntries(call: Call): Promise<Reply> {
+  const { collection } = opened(call)
+  const list = partBytes(collection.list)
+  mustGrantList(call.login, list)
+  return pageReply(call, { list, rowOf: item => entryRow(call, collection, item, false) })
+}
+
+export function followEntries(call: Call): Reply {
+  const { collection } = opened(call)
+  return eventsReply(call, {
+    list: partBytes(collection.list),
+    rowOf: item => entryRow(call, collection, item, true)
+  })
+}
+
+/** What an update of the entry will decode. Throws if that is too much. */
+function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promise<number> {
+  return inTurn(async () => {
+    // If the entry cannot be read now, the write itself says what that means.
+    const read = await peer.get(key, { timeoutMs: target.options.timeoutMs }).catch(() => undefined)
+    return decodableWeightOf(read?.siblings ?? [])
+  })
+}
+
+function opened({ peer, request, settings, target }: Call, check?: Check): Opened {
+  const name = target.text('collection')
+  const options = settings.collections.get(name)
+  // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
+  const used =
+    options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
+  const collection = target
+    .groups()
+    .reduce(
+      (outer, group) => outer.in(group),
+      peer.collection(name, check ? { ...used, check } : used)
+    )
+  return {
+    collection,
+    kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type'
+  }
+}
+
+function entryOf(call: Call): OpenedEntry {
+  const { collection, kind } = opened(call)
+  const id = call.target.text('id')
+  return { collection, kind, id, key: keyBytes([collection.list, id]) }
+}
+
+async function writableOf(
+  call: Call,
+  takesContext: boolean
+): Promise<OpenedEntry & { readonly context: string | undefined }> {
+  const [entry, context] = [entryOf(call), contextOf(call)]
+  mustGrantKey(call.login, entry.key, 'write')
+  if (entry.kind === 'untyped') {
+    const message =
+      'The server does not know the type of this collection, so it can only be read. ' +
+      'Name it in the option collections.'
+    throw new Refusal(
+      405,
+      'ERR_USAGE',
+      `${message} For dynamesh start, that is --http-collections.`,
+      { allow: 'GET, HEAD, OPTIONS' }
+    )
+  }
+  if (context !== undefined && !(takesContext && entry.kind === 'codec'))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'This write takes no Dynamesh-Context: it is made to the entry as it is now.'
+    )
+  const check = await checkOf(call, entry.key)
+  return { ...entry, ...(check && opened(call, check)), context }
+}
+
+function writeReply(kind: Opened['kind'], result: PutResult): Reply {
+  return kind === 'codec'
+    ? contextReply(plainWrite(result), result.context)
+    : jsonReply(plainWrite(result))
+}

@@ -1,0 +1,119 @@
+/**
+ * The entries of a collection as JSON. They are decoded one at a time, and only their bytes are
+ * kept.
+ *
+ * Whoever may write an entry may also store any bytes under its key, and a codec may make anything
+ * of them. So a stored value is checked like one that is sent, and if it fails it hides only
+ * itself.
+ */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { jsonDepthMax } from '../../dynamo/core/limits.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { utf8 } from '../../store/support/text.ts'
+import type { Call } from './call.ts'
+import { shortMessage } from './failures.ts'
+import { jsonObject } from './json-bytes.ts'
+import { notShown, rowBytesMax, tooLargeToShow, type Row } from './rows.ts'
+import { decodableWeightOf } from './weights.ts'
+
+/** The rest of a row is for the id and an error. */
+const valueBytesMax = rowBytesMax - 32 * 1024
+
+export interface ShownEntry {
+  /** The JSON of the siblings that can be read, merged. */
+  readonly value: Uint8Array | undefined
+  /** Why a sibling, or the whole entry, is left out. */
+  readonly error: StoreError | undefined
+}
+
+export function shownEntry(
+  call: Call,
+  collection: Collection<unknown>,
+  id: string,
+  item: Pick<RangeEntry, 'key' | 'siblings'>
+): ShownEntry {
+  let shown: ShownEntry
+  try {
+    decodableWeightOf(item.siblings)
+    const { value, error } = collection.decode(id, item.siblings)
+    shown = { value: value === undefined ? undefined : valueJson(value), error }
+  } catch (error) {
+    shown = {
+      value: undefined,
+      error: isStoreError(error) ? error : notShown('has no form in JSON', error)
+    }
+  }
+  if (shown.error !== undefined) call.reportHidden(item, shown.error)
+  return shown
+}
+
+/** A feed also has rows for deleted entries. An entry that cannot be read is not taken for one. */
+export function entryRow(
+  call: Call,
+  collection: Collection<unknown>,
+  item: RangeEntry,
+  isChange: boolean
+): Row {
+  const id = item.itemText
+  if (id === undefined) {
+    if (item.values.length > 0)
+      call.reportHidden(
+        item,
+        new StoreError('ERR_KEY_NOT_UTF8', 'The id of an entry must be UTF-8.')
+      )
+    return {}
+  }
+  const { value, error } = shownEntry(call, collection, id, item)
+  const hasRow = value !== undefined || (isChange && error === undefined)
+  return {
+    shown: hasRow
+      ? jsonObject({ id, value, deleted: isChange ? value === undefined : undefined })
+      : undefined,
+    unreadable: error && jsonObject({ id, ...plainError(error) })
+  }
+}
+
+export function plainError(error: StoreError): object {
+  return { code: error.code, message: shortMessage(error) }
+}
+
+/**
+ * Like `JSON.stringify`, but it throws for what that would change, and stops early at its bounds.
+ */
+function valueJson(value: unknown): Uint8Array {
+  const holders: unknown[] = []
+  let length = 0
+  const text = JSON.stringify(
+    value,
+    function (this: unknown, name: string, part: unknown): unknown {
+      while (holders.length > 0 && holders.at(-1) !== this) holders.pop()
+      length += (Array.isArray(this) ? 0 : lengthOf(name)) + lengthOf(part)
+      if (length > valueBytesMax) throw tooLargeToShow()
+      if (typeof part === 'object' && part !== null && holders.push(part) > jsonDepthMax)
+        throw notShown(`is nested deeper than ${jsonDepthMax} levels`)
+      if (typeof part === 'number' && !Number.isFinite(part))
+        throw notShown('has a number that is not finite')
+      if (part instanceof Map || part instanceof Set)
+        throw notShown('has a Map or a Set, which JSON cannot hold')
+      return Object.is(part, -0) ? (JSON as JSON & RawJson).rawJSON('-0') : part
+    }
+  )
+  const bytes = utf8(text)
+  if (bytes.length > valueBytesMax) throw tooLargeToShow()
+  return bytes
+}
+
+interface RawJson {
+  rawJSON(text: string): unknown
+}
+
+/** No more than the characters that the part takes in JSON, without those of its own parts. */
+function lengthOf(part: unknown): number {
+  if (typeof part === 'string')
+    return part.length > valueBytesMax ? part.length : JSON.stringify(part).length
+  // Each byte becomes a field, like `"7":0,`, and their names are all made before the first is
+  // seen.
+  if (ArrayBuffer.isView(part) && part.byteLength * 6 > valueBytesMax) return Infinity
+  return typeof part === 'number' ? String(part).length : 2
+}

@@ -1,0 +1,78 @@
+/**
+ * A feed as server-sent events. The id of an event is its cursor. So a client that connects again
+ * with `Last-Event-ID` goes on after the last event that it got whole.
+ *
+ * A stream must not outlive its grant, so the login is asked again while it runs. Some frameworks
+ * cannot notice a logout in a request that has begun. So a stream also ends after an hour, as a
+ * ticket does, and the client comes back with a new request.
+ */
+import { utf8 } from '../../store/support/text.ts'
+import type { Call } from './call.ts'
+import { FeedEvents } from './feed-events.ts'
+import { jsonObject } from './json-bytes.ts'
+import { mustGrantList } from './login.ts'
+import type { Parts, Reply } from './replies.ts'
+import type { Listing } from './rows.ts'
+
+const streamMsMax = 3_600_000
+/** How long `EventSource` waits before it connects again. */
+const retryMs = 1000
+
+export function eventsReply(call: Call, listing: Listing): Reply {
+  mustGrantList(call.login, listing.list)
+  // `EventSource` repeats its first URL, so the header outranks the parameter.
+  const cursor = call.request.headers.get('last-event-id') || call.target.options.cursor
+  return {
+    status: 200,
+    // Without the second header, nginx holds events back until its buffer is full.
+    headers: { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
+    // The feed is begun before the first part is asked for, so that its refusal still gets a
+    // status.
+    body: signal => streamParts(call, listing, new FeedEvents(call, listing, cursor, signal))
+  }
+}
+
+/**
+ * It is no generator, whose variables would keep the last event alive for as long as the list is
+ * quiet.
+ */
+function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<Parts> {
+  const { loginCheckMs } = call.settings
+  let endsAtMs = performance.now() + streamMsMax
+  let checkAtMs = performance.now() + loginCheckMs
+  let hasBegun = false
+  let awaited: Promise<Uint8Array | undefined> | undefined
+  const nextEvent = async (): Promise<Uint8Array | undefined> => {
+    awaited ??= events.next()
+    const event = await within(awaited, checkAtMs - performance.now())
+    if (event === undefined) return undefined
+    if (event === 'quiet' || performance.now() >= checkAtMs) {
+      mustGrantList(await call.loginAgain(), list)
+      checkAtMs = performance.now() + loginCheckMs
+    }
+    if (event === 'quiet') return utf8(':\n\n')
+    awaited = undefined
+    return event
+  }
+  return {
+    next: async () => {
+      if (!hasBegun) {
+        hasBegun = true
+        return utf8(`retry: ${retryMs}\n\n`)
+      }
+      if (performance.now() >= endsAtMs) return undefined
+      return nextEvent().catch((error: unknown) => {
+        endsAtMs = 0
+        return jsonObject({ error: call.failure(error).error }, 'event: failure\ndata: ', '\n\n')
+      })
+    }
+  }
+}
+
+/** `'quiet'` if the time is over first. */
+function within<Result>(promise: Promise<Result>, ms: number): Promise<Result | 'quiet'> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve('quiet'), Math.max(ms, 0))
+    promise.finally(() => clearTimeout(timer)).then(resolve, reject)
+  })
+}

@@ -1,0 +1,212 @@
+/**
+ * The way of a request: is it from our own site, which route is it for, who sends it, and are they
+ * within their limits? Then the route checks the grants and answers by the peer's public calls.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { writingAs } from '../../store/support/write-author.ts'
+import { Accounts, type Admission } from './accounts.ts'
+import { readBody } from './body.ts'
+import type { Call } from './call.ts'
+import { failureOf, Refusal, type Failure } from './failures.ts'
+import { Gate } from './gate.ts'
+import { HiddenValues } from './hidden-values.ts'
+import { ListRoom } from './list-room.ts'
+import { loggedIn } from './login.ts'
+import { settingsOf, type HttpHandler, type HttpOptions, type Settings } from './options.ts'
+import { mustBeOwnSite, sharingHeaders } from './origins.ts'
+import { jsonReply, responseOf, type Reply } from './replies.ts'
+import { routeOf, type Operations } from './routes.ts'
+import { Target } from './target.ts'
+import { weightAtOnceMax } from './weights.ts'
+import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
+
+/** Room for a list's name and two bounds of the longest kind, with every byte percent-encoded. */
+const urlLengthMax = 16 * 1024
+/**
+ * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
+ * answer keeps its turn while its client takes the first parts. Every turn is over after `turnMs`,
+ * so that a read which waits for a silent owner holds up no other.
+ */
+const turnsMax = 8
+const turnMs = 5
+/** The longest wait for a turn, or for room on the heap. */
+const gateWaitMs = 120_000
+
+/**
+ * Returns a function from `Request` to `Response` that serves the peer's keys, collections and
+ * feeds. `login` says who sent a request and names their grants. Throws `ERR_OPTIONS`.
+ *
+ * @example const handle = httpHandler(peer, { path: '/data', login: () => ({ user: 'guest', grants: [{ prefix: 'news', read: true }] }) })
+ */
+export function httpHandler<Extra = void, Values = Readonly<Record<string, unknown>>>(
+  peer: Peer,
+  options: HttpOptions<Extra, Values>
+): HttpHandler<Extra> {
+  const settings = settingsOf(options)
+  const { login } = options
+  // Wrong options of a collection are reported now, and not to its first client.
+  for (const [name, collection] of settings.collections) peer.collection(name, collection)
+  const server: Server = {
+    peer,
+    settings,
+    accounts: new Accounts(settings.streamsMax),
+    room: new ListRoom(peer),
+    turns: new Gate(turnsMax, gateWaitMs),
+    heap: new Gate(weightAtOnceMax, gateWaitMs),
+    hidden: new HiddenValues(error => tell(settings, error))
+  }
+  return (request, extra) => new Exchange(server, request, () => login(request, extra)).respond()
+}
+
+interface Server {
+  readonly peer: Peer
+  readonly settings: Settings
+  readonly accounts: Accounts
+  readonly room: ListRoom
+  readonly turns: Gate
+  readonly heap: Gate
+  readonly hidden: HiddenValues
+}
+
+/** One request and its answer. */
+class Exchange {
+  readonly #server: Server
+  readonly #request: Request
+  readonly #askLogin: () => unknown
+  #admission: Admission | undefined
+  #mayHaveWritten = false
+
+  constructor(server: Server, request: Request, askLogin: () => unknown) {
+    this.#server = server
+    this.#request = request
+    this.#askLogin = askLogin
+  }
+
+  async respond(): Promise<Response> {
+    try {
+      return this.#response(await this.#reply())
+    } catch (thrown) {
+      const { status, headers, error } = this.#failure(thrown)
+      return this.#response(jsonReply({ error }, status, headers))
+    }
+  }
+
+  async #reply(): Promise<Reply> {
+    const [{ peer, settings, accounts, room, heap, hidden }, request] = [
+      this.#server,
+      this.#request
+    ]
+    mustBeOwnSite(request, settings.origins)
+    if (request.url.length > urlLengthMax)
+      throw new Refusal(
+        414,
+        'ERR_KEY_TOO_LARGE',
+        `The URL has more than ${urlLengthMax} characters.`
+      )
+    const { pathname, search } = new URL(request.url)
+    const { operations, segments } = routeOf(pathname, settings.path)
+    if (request.method === 'OPTIONS') return preflightReply(request, operations)
+    const method = request.method === 'HEAD' ? 'GET' : request.method
+    const operation = Object.hasOwn(operations, method) ? operations[method] : undefined
+    if (operation === undefined)
+      throw new Refusal(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, {
+        allow: methodsOf(operations)
+      })
+    const login = await loggedIn(this.#askLogin)
+    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(
+      login,
+      operation.kind
+    ))
+    const target = new Target(segments, search, operation.parameters)
+    if (operation.kind === 'write') mustBePlainWrite(request)
+    this.#mayHaveWritten = operation.kind === 'write'
+    const call: Call = {
+      peer,
+      settings,
+      request,
+      target,
+      login,
+      charge,
+      hold,
+      isSmall,
+      hasRoom,
+      loginAgain: () => loggedIn(this.#askLogin),
+      body: async () => {
+        const body = await readBody(request, settings.clientTimeoutMs, hold)
+        charge(
+          0,
+          body.length + (segments['key'] ?? segments['item'] ?? segments['id'] ?? '').length
+        )
+        return body
+      },
+      adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
+      inTurn: read => this.#inTurn(read),
+      decoding: async (weight, write) => {
+        const leave = await heap.enter(weight)
+        return write().finally(leave)
+      },
+      reportHidden: (item, error) => hidden.report(item, error),
+      failure: error => this.#failure(error)
+    }
+    if (operation.kind === 'write')
+      return writingAs({ via: 'http', user: login.user }, async () => operation.answer(call))
+    if (operation.kind !== 'read') return operation.answer(call)
+    return this.#inTurn(async () => {
+      const reply = await operation.answer(call)
+      hold(reply.body?.length ?? 0)
+      return reply
+    })
+  }
+
+  async #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
+    const leave = await this.#server.turns.enter(1)
+    const timer = setTimeout(leave, turnMs)
+    try {
+      return await read()
+    } finally {
+      if (this.#admission?.isSmall() === true) {
+        clearTimeout(timer)
+        leave()
+      }
+    }
+  }
+
+  #response(reply: Reply): Response {
+    const [{ origins, clientTimeoutMs }, request] = [this.#server.settings, this.#request]
+    const headers = { ...reply.headers, ...sharingHeaders(request, origins) }
+    return responseOf(
+      { ...reply, headers },
+      { request, clientTimeoutMs, end: () => this.#admission?.end() }
+    )
+  }
+
+  #failure(error: unknown): Failure {
+    const failure = failureOf(error, this.#mayHaveWritten)
+    if (failure.status === 500) tell(this.#server.settings, error)
+    return failure
+  }
+}
+
+function tell({ onError }: Settings, error: unknown): void {
+  try {
+    onError(error)
+  } catch {
+    // The client still gets its answer, and there is nobody else to tell.
+  }
+}
+
+/** A browser asks without the login. Only a page of one of the `origins` gets this far. */
+function preflightReply({ headers }: Request, operations: Operations): Reply {
+  const allowed = {
+    allow: methodsOf(operations),
+    'access-control-allow-methods': methodsOf(operations),
+    'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
+    'access-control-max-age': '600',
+    ...('PATCH' in operations && acceptPatch)
+  }
+  return { status: 204, headers: allowed, body: undefined }
+}
+
+function methodsOf(operations: Operations): string {
+  return [...Object.keys(operations), 'HEAD', 'OPTIONS'].join(', ')
+}

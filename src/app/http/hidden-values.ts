@@ -1,0 +1,40 @@
+/** Tells the application which stored values cannot be shown, so that somebody can mend them. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { textOf } from '../../store/support/text.ts'
+import { encoded } from './target.ts'
+
+/** Keys whose report is remembered. A forgotten one is reported again. */
+const keysMax = 4096
+
+/** No request has failed, and its stack would say nothing about the value. */
+export class HiddenValueError extends StoreError {}
+
+export class HiddenValues {
+  readonly #tell: (error: StoreError) => void
+  /**
+   * For each key, the time of its latest sibling. A page that polls a list must not fill the log.
+   */
+  readonly #reported = new RecentMap<string, number>(keysMax)
+
+  constructor(tell: (error: StoreError) => void) {
+    this.#tell = tell
+  }
+
+  /** The report has only the code of `error`. Its message or cause may quote a private value. */
+  report({ key, siblings }: Pick<RangeEntry, 'key' | 'siblings'>, { code }: StoreError): void {
+    const latestTime = siblings.reduce((time, { hybridTime }) => Math.max(time, hybridTime), 0)
+    if (this.#reported.get(toMapKey(key)) === latestTime) return
+    this.#reported.set(toMapKey(key), latestTime)
+    const shownKey = JSON.stringify(
+      (partsOf(key) ?? [key]).map(part => textOf(part) ?? encoded(part))
+    )
+    const message =
+      `A value of the key ${shownKey} cannot be shown over HTTP, and is left out. ` +
+      'Replace it or delete it.'
+    this.#tell(new HiddenValueError(code, message, { details: { key } }))
+  }
+}

@@ -1,0 +1,78 @@
+/** The siblings of a key, and the items of a list, as JSON. */
+import { toBase64Url, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { RangeEntry, SiblingInfo } from '../../store/api/requests.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import type { Call } from './call.ts'
+import { bytesIn, jsonObject } from './json-bytes.ts'
+import { rowBytesMax, rowsBytesMax, tooLargeToShow, type Row } from './rows.ts'
+import { encoded } from './target.ts'
+
+/** The bytes that each byte of a text takes in JSON. */
+const ESCAPED = Uint8Array.from(
+  { length: 256 },
+  (_, byte) => JSON.stringify(String.fromCharCode(byte)).length - 2
+)
+
+/** `deleted` is given for a feed. */
+export function itemRow(
+  call: Pick<Call, 'reportHidden'>,
+  item: RangeEntry,
+  deleted?: boolean
+): Row {
+  const names = { item: item.itemText ?? null, itemEncoded: encoded(item.item) }
+  const shown =
+    bytesIn(item.values) > rowBytesMax
+      ? undefined
+      : jsonObject({
+          ...names,
+          siblings: siblingsJson(item.siblings),
+          context: toBase64Url(item.context),
+          deleted
+        })
+  if (shown !== undefined && shown.length <= rowBytesMax) return { shown }
+  const error = tooLargeToShow()
+  call.reportHidden(item, error)
+  return { unreadable: jsonObject({ ...names, code: error.code, message: error.message }) }
+}
+
+/**
+ * A value is given as text if it is UTF-8. But JSON writes a zero byte as `\u0000`, so 1 MiB of
+ * zeros would take 6 MiB. Where the values of a key would not fit a page, each takes the shorter
+ * form.
+ */
+export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Array[] {
+  const usualBytes = siblings.map(({ value }) =>
+    value === undefined
+      ? 0
+      : textOf(value) === undefined
+        ? base64BytesOf(value)
+        : escapedBytesOf(value)
+  )
+  const fitsAsText = usualBytes.reduce((sum, bytes) => sum + bytes, 0) <= rowsBytesMax
+  // The `text` of a sibling is not used, because it would stay on the heap until all are done.
+  return siblings.map(({ value, writer, wallTimeMs, expiresAt, requestId }, index) => {
+    const text =
+      value !== undefined && (fitsAsText || (usualBytes[index] ?? 0) <= base64BytesOf(value))
+        ? textOf(value)
+        : undefined
+    // With padding and the usual alphabet, which is what other languages decode by default.
+    const content =
+      value === undefined
+        ? { deleted: true }
+        : text === undefined
+          ? { base64: btoa(toMapKey(value)) }
+          : { text }
+    return utf8(JSON.stringify({ ...content, writer, wallTimeMs, expiresAt, requestId }))
+  })
+}
+
+function base64BytesOf({ length }: Uint8Array): number {
+  return 4 * Math.ceil(length / 3)
+}
+
+function escapedBytesOf(text: Uint8Array): number {
+  let bytes = 0
+  for (let index = 0; index < text.length; index++)
+    bytes += ESCAPED[text[index] as number] as number
+  return bytes
+}

@@ -1,0 +1,46 @@
+/**
+ * Puts JSON together as bytes, which lie outside the heap, so that no long answer is ever one text.
+ */
+import { utf8 } from '../../store/support/text.ts'
+
+/**
+ * A JSON object between two texts. A field that is bytes, or an array of bytes, is JSON already.
+ * A field that is `undefined` is left out.
+ */
+export function jsonObject(fields: object, before = '', after = ''): Uint8Array {
+  const parts: Uint8Array[] = []
+  let [text, comma] = [`${before}{`, '']
+  const add = (bytes: Uint8Array): void => {
+    parts.push(utf8(text), bytes)
+    text = ''
+  }
+  for (const [name, value] of Object.entries(fields) as readonly (readonly [string, unknown])[]) {
+    if (value === undefined) continue
+    text += `${comma}"${name}":`
+    comma = ','
+    if (value instanceof Uint8Array) add(value)
+    else if (Array.isArray(value)) {
+      text += '['
+      for (const [index, each] of (value as readonly Uint8Array[]).entries()) {
+        if (index > 0) text += ','
+        add(each)
+      }
+      text += ']'
+    } else text += JSON.stringify(value)
+  }
+  return joined([...parts, utf8(`${text}}${after}`)])
+}
+
+export function bytesIn(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0)
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(bytesIn(parts))
+  let offset = 0
+  for (const part of parts) {
+    whole.set(part, offset)
+    offset += part.length
+  }
+  return whole
+}

@@ -1,0 +1,81 @@
+/**
+ * Holds writes to the `itemsMax` of a grant. The owners see only this server's peer and not its
+ * users, so the items are counted here.
+ *
+ * Writes that add to one list take turns. As with tickets, writers at different servers may pass
+ * the bound together.
+ */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { itemsMaxOf, type Grant } from '../../dynamo/core/members/grants.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { stepBytes, stepItems } from './pages.ts'
+
+export class ListRoom {
+  readonly #peer: Peer
+  /** For each list, the end of the last write that waits for its turn. */
+  readonly #turns = new Map<string, Promise<unknown>>()
+
+  constructor(peer: Peer) {
+    this.#peer = peer
+  }
+
+  /**
+   * Makes a write that may add `key` to its list. It calls `onRead` for each step of the count.
+   * Throws `ERR_LIST_FULL`.
+   */
+  async adding<Result>(
+    grants: readonly Grant[],
+    key: Uint8Array,
+    onRead: () => void,
+    write: () => Promise<Result>
+  ): Promise<Result> {
+    const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
+    if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
+    return this.#inTurn(toMapKey(list), async () => {
+      // A write that had its turn meanwhile may have added this very item.
+      if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key)))
+        return write()
+      throw new StoreError(
+        'ERR_LIST_FULL',
+        `The list has as many items as this login allows (${itemsMax}). Delete one first.`
+      )
+    })
+  }
+
+  async #exists(key: Uint8Array): Promise<boolean> {
+    return (await this.#peer.get(key)).values.length > 0
+  }
+
+  async #hasAtLeast(list: Uint8Array, items: number, onRead: () => void): Promise<boolean> {
+    let [missing, from]: [number, Uint8Array | undefined] = [items, undefined]
+    do {
+      onRead()
+      const { entries, next, isWhole } = await this.#peer.range(list, {
+        from,
+        firstPage: {},
+        limit: Math.min(missing, stepItems),
+        bytesMax: stepBytes
+      })
+      if (!isWhole)
+        throw new StoreError(
+          'ERR_NOT_KNOWN_YET',
+          'The items of this list cannot be counted while its owners are away.'
+        )
+      missing -= entries.length
+      from = next
+    } while (missing > 0 && from !== undefined)
+    return missing <= 0
+  }
+
+  async #inTurn<Result>(list: string, action: () => Promise<Result>): Promise<Result> {
+    const turn = (this.#turns.get(list) ?? Promise.resolve()).then(action, action)
+    this.#turns.set(list, turn)
+    try {
+      return await turn
+    } finally {
+      if (this.#turns.get(list) === turn) this.#turns.delete(list)
+    }
+  }
+}

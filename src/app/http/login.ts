@@ -1,0 +1,72 @@
+/**
+ * Asks the application who sent a request, and checks its grants with the code that checks those of
+ * a ticket.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { grantsMax } from '../../dynamo/core/limits.ts'
+import { grantsKey, grantsList, type Grant, type Right } from '../../dynamo/core/members/grants.ts'
+import { listPrefix } from '../../dynamo/core/ring/two-part-key.ts'
+import { grantOf, limitsIn } from '../../store/support/grant-input.ts'
+import { namedKey, namedList } from '../../store/support/key-names.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import type { User } from './accounts.ts'
+import { Refusal } from './failures.ts'
+
+export interface Login extends User {
+  readonly grants: readonly Grant[]
+}
+
+/** Throws `ERR_NOT_ADMITTED` if `ask` knows nobody. */
+export async function loggedIn(ask: () => unknown): Promise<Login> {
+  let login: Login | undefined
+  try {
+    // `user && { user, grants }` gives whatever the app has for nobody: false, '' or 0 too.
+    const given = await ask()
+    login = given ? checkedLogin(given) : undefined
+  } catch (cause) {
+    if (cause instanceof Refusal && cause.status === 503) throw cause
+    // Whatever its code, this is no mistake of the client, and no message for it.
+    throw new StoreError(
+      'ERR_INTERNAL',
+      'The login function threw, or its result is not valid. See the cause.',
+      { cause }
+    )
+  }
+  if (login !== undefined) return login
+  throw new Refusal(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', {
+    'www-authenticate': 'Bearer'
+  })
+}
+
+/** Throws `ERR_FORBIDDEN` unless the login has each of the rights to the key. */
+export function mustGrantKey(
+  { grants }: Login,
+  key: Uint8Array,
+  ...rights: readonly Right[]
+): void {
+  const missing = rights.find(right => !grantsKey(grants, right, key))
+  if (missing !== undefined)
+    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to ${missing} ${namedKey(key)}.`)
+}
+
+/** Throws `ERR_FORBIDDEN` unless the login may read all items of the list. */
+export function mustGrantList({ grants }: Login, list: Uint8Array): void {
+  if (!grantsList(grants, listPrefix(list)))
+    throw new StoreError('ERR_FORBIDDEN', `This login has no grant to read ${namedList(list)}.`)
+}
+
+/** @throws `ERR_OPTIONS` */
+export function checkedLogin(given: unknown): Login {
+  const reader = new OptionReader('the result of login', given, ['user', 'grants', 'limits'])
+  const [user, grants] = [reader.get('user'), reader.get('grants')]
+  if (typeof user !== 'string' || user === '')
+    reader.problem('ERR_OPTIONS', 'user must be a text that names who asks')
+  if (!Array.isArray(grants) || grants.length > grantsMax)
+    reader.problem('ERR_OPTIONS', `grants must be an array of at most ${grantsMax}`)
+  reader.finish()
+  return {
+    user: user as string,
+    grants: Array.from(grants as unknown[], grantOf),
+    limits: limitsIn(reader.get('limits'))
+  }
+}

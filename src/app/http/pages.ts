@@ -1,0 +1,75 @@
+/**
+ * One page of a list or a collection. It is read in steps, so that a list of large values cannot
+ * fill the server's memory.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { RangeResult } from '../../store/api/requests.ts'
+import type { Call } from './call.ts'
+import { bytesIn } from './json-bytes.ts'
+import { jsonReply, type Reply } from './replies.ts'
+import { Rows, type Listing } from './rows.ts'
+
+/** Items that are read at a time, and the bytes of values with which a step ends early. */
+export const stepItems = 32
+export const stepBytes: number = 1024 * 1024
+const limitDefault = 100
+const limitMax = 1000
+/** A page ends when it has read this many bytes of values, even if it shows none of them. */
+const readBytesMax = 8 * stepBytes
+
+interface Step extends Pick<RangeResult, 'next' | 'from' | 'isWhole'> {
+  readonly items: number
+  readonly bytes: number
+  readonly isPageFull: boolean
+}
+
+export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
+  const { limit = limitDefault, ...options } = call.target.options
+  if (limit < 1 || limit > limitMax)
+    throw new StoreError('ERR_OPTIONS', `The parameter limit must be 1 to ${limitMax}.`)
+  const bound = options.reverse === true ? 'to' : 'from'
+  const rows = new Rows()
+  const stepFrom = async (start: Uint8Array | undefined, itemsMax: number): Promise<Step> => {
+    const range = {
+      ...options,
+      [bound]: start,
+      firstPage: { from: options.from, to: options.to },
+      limit: itemsMax,
+      bytesMax: stepBytes,
+      signal: call.request.signal
+    }
+    const { entries, next, from, isWhole } = await call.peer.range(listing.list, range)
+    const unfit = entries.findIndex(item => !rows.add(listing.rowOf(item)))
+    call.hold(rows.bytes)
+    const bytes = entries.reduce((sum, { values }) => sum + bytesIn(values), 0)
+    // `from` is the first item of the next page, and `to` the last item of this page.
+    const rest = unfit < 0 ? next : (entries[bound === 'from' ? unfit : unfit - 1]?.item ?? start)
+    return { next: rest, from, isWhole, items: entries.length, bytes, isPageFull: unfit >= 0 }
+  }
+  const steps: Step[] = []
+  let [left, readBytes, next] = [limit, 0, options[bound]]
+  for (let goesOn = true; goesOn;) {
+    if (steps.length > 0) call.charge(1, 0)
+    const step = await stepFrom(next, Math.min(left, stepItems))
+    steps.push(step)
+    // A step that is short for another reason than its bytes counts whole, so the work is bounded.
+    left -= step.bytes >= stepBytes ? step.items : stepItems
+    readBytes += step.bytes
+    next = step.next
+    goesOn =
+      next !== undefined &&
+      left > 0 &&
+      !step.isPageFull &&
+      readBytes < readBytesMax &&
+      call.hasRoom()
+  }
+  const from = steps.some(step => step.from === 'kept') ? 'kept' : 'owners'
+  return jsonReply({
+    entries: rows.shown,
+    unreadable: rows.unreadable(listing),
+    next: next === undefined ? null : call.target.with(bound, next),
+    from,
+    // Owners that answer again give a newer step than the kept ones before it.
+    isWhole: steps.every(({ isWhole }) => isWhole) && steps.at(-1)?.from === from
+  })
+}

@@ -1,0 +1,143 @@
+/**
+ * Turns what a route answers into a `Response`.
+ *
+ * Anybody who may write can store a page or a script. So every answer has a type that no browser
+ * runs, and headers that forbid guessing another. A long answer is made only as fast as the client
+ * reads it, and ends if the client stops reading.
+ */
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { jsonObject } from './json-bytes.ts'
+
+/**
+ * The parts of a body that has no fixed length, and then `undefined`. They must end soon after
+ * `ended` aborts.
+ */
+export type Parts = (ended: AbortSignal) => { next(): Promise<Uint8Array | undefined> }
+
+export interface Reply {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Uint8Array | Parts | undefined
+}
+
+export interface Delivery {
+  readonly request: Request
+  readonly clientTimeoutMs: number
+  /** Called when nothing of the answer is held here any more. */
+  readonly end: () => void
+}
+
+const ALWAYS = {
+  'cache-control': 'no-store, no-transform',
+  'content-security-policy': "default-src 'none'; frame-ancestors 'none'; sandbox",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff'
+} as const
+
+const partBytes = 64 * 1024
+/** Many clients refuse an answer with much longer headers. */
+const contextHeaderLengthMax = 8192
+
+/** The fields are those of {@link jsonObject}. */
+export function jsonReply(fields: object, status = 200, headers: Reply['headers'] = {}): Reply {
+  return {
+    status,
+    headers: { ...headers, 'content-type': 'application/json' },
+    body: jsonObject(fields, '', '\n')
+  }
+}
+
+/** The context is in the JSON, and also in a header unless it is very long. */
+export function contextReply(value: object, context: Uint8Array, status = 200): Reply {
+  const text = toBase64Url(context)
+  return jsonReply(
+    { ...value, context: text },
+    status,
+    text.length > contextHeaderLengthMax ? {} : { 'dynamesh-context': text }
+  )
+}
+
+export function responseOf({ status, headers, body }: Reply, delivery: Delivery): Response {
+  const init = {
+    status,
+    headers: {
+      ...ALWAYS,
+      ...headers,
+      ...(body instanceof Uint8Array && { 'content-length': String(body.length) })
+    }
+  }
+  const sent = delivery.request.method === 'HEAD' ? undefined : body
+  if (typeof sent === 'function') return new Response(streamOf(sent, delivery), init)
+  if (sent !== undefined && sent.length > partBytes)
+    return new Response(streamOf(onePart(sent), delivery), init)
+  delivery.end()
+  return new Response(sent?.slice(), init)
+}
+
+function onePart(bytes: Uint8Array): Parts {
+  const left = [bytes]
+  return () => ({ next: async () => left.pop() })
+}
+
+function streamOf(
+  source: Parts,
+  { request, clientTimeoutMs, end }: Delivery
+): ReadableStream<Uint8Array> {
+  const ended = new AbortController()
+  let parts: ReturnType<Parts> | undefined = source(ended.signal)
+  /** What is left of a long part. It is sent in pieces, so that a slow reader is seen to read. */
+  let rest: Uint8Array | undefined
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const finish = (): void => {
+    clearTimeout(timer)
+    parts = rest = undefined
+    ended.abort()
+    end()
+  }
+  // A stream that has failed throws if it is closed later, when its client leaves.
+  const fail = (error: unknown): never => {
+    finish()
+    throw error
+  }
+  const awaitReader = (controller: ReadableStreamDefaultController): void => {
+    timer = setTimeout(() => {
+      finish()
+      controller.error(
+        new StoreError('ERR_ABORTED', `The client has read nothing for ${clientTimeoutMs} ms.`)
+      )
+    }, clientTimeoutMs)
+    // An answer that nobody reads must not keep a process alive. Not every platform has such
+    // timers.
+    if (typeof timer === 'object') timer.unref()
+  }
+  return new ReadableStream<Uint8Array>(
+    {
+      start: controller => {
+        const leave = (): void => {
+          finish()
+          controller.close()
+        }
+        awaitReader(controller)
+        if (request.signal.aborted) leave()
+        else request.signal.addEventListener('abort', leave, { signal: ended.signal })
+      },
+      pull: async controller => {
+        clearTimeout(timer)
+        const part = rest ?? (await parts?.next().catch(fail))
+        if (ended.signal.aborted) return
+        if (part !== undefined) {
+          rest = part.length > partBytes ? part.subarray(partBytes) : undefined
+          awaitReader(controller)
+          // A copy, because a view in the queue of a socket would keep the whole part alive.
+          return controller.enqueue(part.slice(0, partBytes))
+        }
+        finish()
+        controller.close()
+      },
+      cancel: finish
+    },
+    // Nothing is made before the client asks for it.
+    { highWaterMark: 0 }
+  )
+}

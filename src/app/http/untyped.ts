@@ -1,0 +1,34 @@
+/**
+ * How a collection is read whose type the handler was not told. It cannot be written: a wrong type
+ * would spoil the entry for its app.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionOptions } from '../../store/api/collections.ts'
+import { readableValues } from '../../store/peer/operations/readable-values.ts'
+import { mustBeAsStored } from './exact-codec.ts'
+
+export const untyped: CollectionOptions<unknown> = {
+  codec: { encode: bytes => bytes as Uint8Array, decode: bytes => bytes },
+  checkMerge: false,
+  merge: values => {
+    const [only, ...others] = readableValues(values as readonly Uint8Array[])
+    if (only?.kind === 'encrypted')
+      throw new StoreError(
+        'ERR_DECRYPTION',
+        'The entry is encrypted, and the server has no key for it.'
+      )
+    if (others.length > 0)
+      throw unreadable('has concurrent values, and the server does not know how to merge them')
+    if (only?.kind !== 'entry' && only?.kind !== 'json')
+      throw unreadable('is not JSON, or has a number that JavaScript would round')
+    if (only.kind === 'json') mustBeAsStored(values[0] as Uint8Array, only.value)
+    return only.value
+  }
+}
+
+function unreadable(why: string): StoreError {
+  return new StoreError(
+    'ERR_VALUE_MALFORMED',
+    `The entry ${why}. Read it below /lists, or give the server this collection's options.`
+  )
+}

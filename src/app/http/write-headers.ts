@@ -1,0 +1,98 @@
+/**
+ * Refuses a write whose headers ask for more than to store its body. Ignored, they would spoil the
+ * value.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { Refusal } from './failures.ts'
+import { isJsonPatch } from './merge-patch.ts'
+
+const mergePatchType = 'application/merge-patch+json'
+/**
+ * These name no kind of patch. Unless told otherwise, curl and Python send a form's, and `fetch` a
+ * text's.
+ */
+const plainTypes = [
+  '',
+  'application/json',
+  'application/x-www-form-urlencoded',
+  'text/plain',
+  'application/octet-stream'
+]
+
+/** Names the patches that a route takes (RFC 5789, section 3.1). */
+export const acceptPatch: Readonly<Record<string, string>> = { 'accept-patch': mergePatchType }
+
+export function mustBePlainWrite({ headers, method }: Request): void {
+  // No write can depend on what is stored. An ignored condition would be a lock that everybody
+  // gets.
+  const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name =>
+    headers.has(name)
+  )
+  const advice =
+    'To replace only what you have read of a key, send the Dynamesh-Context of that read.'
+  if (condition !== undefined)
+    throw new StoreError(
+      'ERR_USAGE',
+      `Writes take no condition such as ${condition}, so nothing was written. ${advice}`
+    )
+  // RFC 9110, section 14.5. The part would replace the whole value.
+  if (headers.has('content-range'))
+    throw new StoreError(
+      'ERR_USAGE',
+      'A value is written whole, so nothing was written. Send all of it, without Content-Range.'
+    )
+  if (method === 'DELETE') return
+  if (!/^(identity)?$/i.test(headers.get('content-encoding') ?? ''))
+    throw new Refusal(
+      415,
+      'ERR_USAGE',
+      'A body is stored as it is sent. Send it without Content-Encoding.',
+      {
+        'accept-encoding': 'identity'
+      }
+    )
+  // Of `gzip, chunked` Node.js undoes only the chunks. RFC 9112, section 6.1, has 501 for that.
+  if (!/^(chunked|identity)?$/i.test(headers.get('transfer-encoding') ?? ''))
+    throw new Refusal(
+      501,
+      'ERR_USAGE',
+      'A body is stored as it is sent. Send it with no other Transfer-Encoding than chunked.'
+    )
+}
+
+/** For the PUT of an entry. */
+export function mustBeWholeValue(request: Request): void {
+  if (/[/.-]patch\+json$/.test(mediaTypeOf(request)))
+    throw new Refusal(
+      415,
+      'ERR_USAGE',
+      'A PUT states the whole value, and this body is a patch. Send a merge patch with PATCH.',
+      acceptPatch
+    )
+}
+
+export function mustBeMergePatch(request: Request): void {
+  if (![mergePatchType, ...plainTypes].includes(mediaTypeOf(request))) throw otherPatch()
+}
+
+/**
+ * As a merge patch, the steps of a JSON Patch would replace the entry. A client that means that
+ * says so.
+ */
+export function mustNotBeJsonPatch(request: Request, patch: unknown): void {
+  if (mediaTypeOf(request) !== mergePatchType && isJsonPatch(patch)) throw otherPatch()
+}
+
+function otherPatch(): Refusal {
+  const advice = `Send the fields that change, like {"done":true}, as ${mergePatchType}.`
+  return new Refusal(
+    415,
+    'ERR_USAGE',
+    `A PATCH takes only a JSON Merge Patch, so nothing was written. ${advice}`,
+    acceptPatch
+  )
+}
+
+function mediaTypeOf({ headers }: Request): string {
+  return (headers.get('content-type')?.split(';', 1)[0] ?? '').trim().toLowerCase()
+}

@@ -1,0 +1,101 @@
+/** Calls the function of a job or a hook, with the steps, the time and the stuck list of actions. */
+import { actionStepMsMax, stuckJobsMax } from '../../dynamo/core/limits.ts'
+import { jobSenderPrefix } from '../../store/support/action-keys.ts'
+import type { Lane } from '../runtime/lanes.ts'
+import { writingAs, type Author } from '../../store/support/write-author.ts'
+import { recordExpiry, runSteps, type History } from '../actions/attempt.ts'
+import { Steps } from '../actions/steps.ts'
+import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'
+import type { ActionFailure } from '../actions/types.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import type { JobTools } from './types.ts'
+
+export interface CallParts extends ProposerParts {
+  readonly stuck: StuckActions
+  readonly app: Pick<JobTools, 'collections' | 'teams'>
+  failed(failure: ActionFailure): void
+}
+
+export interface Call {
+  readonly lane: Lane
+  readonly item: string
+  /** Names the steps, and is what the operator retries or abandons. */
+  readonly id: string
+  readonly author: Author & { readonly via: 'job' | 'hook'; readonly name: string }
+  /** The attempts of all back ends, this one included. @default those of this back end */
+  readonly attempts?: number
+  readonly timeoutMs?: number
+}
+
+const retryAfterMsMax = 86_400_000
+
+/** A failure of the app's function, of which `onError` has been told. */
+export class FailedCall extends Error {
+  /** The pause that the app's error has asked for, or 0. */
+  readonly retryAfterMs: number
+
+  constructor(cause: unknown) {
+    super()
+    const { retryAfterMs } = Object(cause) as { readonly retryAfterMs?: unknown }
+    const isPause = typeof retryAfterMs === 'number' && retryAfterMs > 0
+    this.retryAfterMs = isPause ? Math.min(retryAfterMs, retryAfterMsMax) : 0
+  }
+}
+
+type Memory = Pick<History, 'failures' | 'unrecorded' | 'results'> & { readonly id: string }
+const memories = new WeakMap<Lane, Memory>()
+
+export const stuckNameOf = (item: string): string => jobSenderPrefix + item
+
+export async function callApp(
+  parts: CallParts,
+  call: Call,
+  work: (tools: JobTools) => unknown
+): Promise<void> {
+  const { peer, surroundings } = parts
+  const { lane, id, author } = call
+  const known = memories.get(lane)
+  const memory: Memory =
+    known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
+  const report = (error: unknown): void =>
+    parts.failed({ stage: 'apply', action: subjectOf(call), error })
+  const { begun, once, update, step, startJob } = new Steps(parts, {
+    ...memory,
+    action: stuckNameOf(id),
+    isRepeated: call.attempts !== 1,
+    expiresAt: recordExpiry(surroundings, 0),
+    report
+  })
+  const tools = { ...parts.app, peer, strict: majorityOf(peer).read, once, update, step, startJob }
+  const beganMs = surroundings.monotonicMs()
+  try {
+    await writingAs(author, () => runSteps(parts, begun, () => work(tools), call.timeoutMs))
+  } catch (error) {
+    if (parts.signal.aborted) throw error
+    memories.set(lane, memory)
+    report(error)
+    const attempts = Math.max((memory.failures += 1), call.attempts ?? 0)
+    const failure = new FailedCall(error)
+    const delayMs = surroundings.monotonicMs() - beganMs + failure.retryAfterMs
+    if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)
+      await listAsStuck(parts, { ...call, attempts }, error)
+    throw failure
+  }
+}
+
+/** The operator sees the name and the error. The input may have a secret. */
+export async function listAsStuck(
+  { peer, stuck }: CallParts,
+  call: Call,
+  error: unknown
+): Promise<void> {
+  const { item, attempts = 1 } = call
+  const name = stuckNameOf(item)
+  if (!stuck.has(name) && stuck.count >= stuckJobsMax) return
+  const sender = { name, peerId: peer.peerId }
+  await stuck.report({ name, sender, subject: subjectOf(call), attempts }, 'apply', error)
+}
+
+function subjectOf({ id, author }: Call): NonNullable<ActionFailure['action']> {
+  return { kind: author.via, name: author.name, user: author.user ?? '', id }
+}

@@ -1,0 +1,163 @@
+/**
+ * Starts a job, and makes one attempt at it. The back ends agree on each attempt and on the end. So a
+ * job that is in the queue twice runs once, as when two back ends have both found a schedule due.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import type { Lane } from '../runtime/lanes.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { currentAuthor } from '../../store/support/write-author.ts'
+import { recordExpiry } from '../actions/attempt.ts'
+import type { JobStart } from '../actions/job-starts.ts'
+import type { Room } from '../actions/room.ts'
+import { anyJson } from '../actions/stored.ts'
+import { stuckAfterAttempts } from '../actions/stuck-actions.ts'
+import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
+import { callApp, listAsStuck, stuckNameOf, type Call, type CallParts } from './calls.ts'
+import {
+  digestOf,
+  keyOf,
+  laneNamed,
+  nameOf,
+  placeAt,
+  runKey,
+  timeOf,
+  type StoredJob
+} from './stored.ts'
+import type { TakenIds } from './taken-ids.ts'
+import type { JobDefinition } from './types.ts'
+
+export interface JobParts extends CallParts {
+  readonly jobs: ReadonlyMap<string, JobDefinition<unknown>>
+  readonly room: Pick<Room, 'id' | 'goneInMs'>
+  /** The time by which jobs are due. A test moves it. */
+  readonly nowMs: () => number
+}
+
+/** Nobody is the runner between two attempts. */
+type Agreed = 'done' | { readonly runner?: string; readonly attempts: number }
+
+/** In 1973. A smaller number is a duration or in seconds. */
+const atMsMin = 100_000_000_000
+const atMsMax = 8.64e15
+const lookMs = 1000
+/** The last step and the requests of an attempt take less. */
+const endingMsMax = 30_000
+/** The id of the job that has ended here, and the attempt of another back end that a lane waits for. */
+const ended = new WeakMap<Lane, string>()
+const awaited = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
+
+export function jobStartOf(
+  parts: Pick<JobParts, 'peer' | 'jobs' | 'nowMs'>,
+  takenIds: TakenIds
+): JobStart {
+  return async (name, input, options, idOf) => {
+    if (!parts.jobs.has(name)) throw unknownJob(name)
+    const reader = new OptionReader('job options', options, ['at', 'id'])
+    const [at, chosen] = [reader.get('at'), reader.text('id', '', 1024)]
+    const dueAt = at instanceof Date ? at.getTime() : (at ?? parts.nowMs())
+    if (typeof dueAt !== 'number' || !(dueAt >= atMsMin && dueAt <= atMsMax))
+      reader.problem('ERR_OPTIONS', 'at must be a Date, or milliseconds since 1970')
+    reader.finish()
+    if (input !== undefined && anyJson.encode(input).length > actionsBytesMax)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `The input of a job may have ${actionsBytesMax} bytes. Store the data, and pass its id.`
+      )
+    const id = digestOf(name, chosen || idOf(digestOf(name, [input, at === undefined])))
+    const { user, depth } = currentAuthor() ?? {}
+    const isDue = (dueAt as number) <= parts.nowMs()
+    // A reminder for tomorrow is no link of a chain that runs away.
+    const job = { id, input, user, isDue, ...(isDue && { depth }) }
+    if (chosen !== '' && !isDue) await takenIds.check(name, dueAt as number, job)
+    await enqueue(parts, laneNamed('job', name, id), dueAt as number, job)
+  }
+}
+
+export async function enqueue(
+  { peer }: Pick<ProposerParts, 'peer'>,
+  lane: string,
+  dueAt: number,
+  job: StoredJob
+): Promise<void> {
+  const { read, write } = majorityOf(peer)
+  const key = keyOf(`${lane}:${placeAt(Math.floor(dueAt))}`)
+  await peer.update(key, ([first]) => first ?? JSON.stringify(job), { ...read, ...write })
+}
+
+/** Resolves to the time to wait, or to `undefined` if the job is over. */
+export async function runJob(
+  parts: JobParts,
+  lane: Lane,
+  item: string,
+  bytes: Uint8Array
+): Promise<number | undefined> {
+  const { room, stuck, surroundings } = parts
+  const job = anyJson.decode(bytes) as StoredJob
+  const leftMs = timeOf(item) - parts.nowMs()
+  if (job.isDue !== true && leftMs > 0) return leftMs
+  const { timeoutMs = actionStepMsMax } = parts.jobs.get(nameOf(item)) ?? {}
+  const proposer = new Proposer<Agreed>(parts, runKey(job.id), recordExpiry(surroundings, 0))
+  if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
+    const agreed = await proposer.propose((old = { attempts: 0 }) =>
+      old === 'done' || isRunByAnother(parts, lane, old, timeoutMs)
+        ? old
+        : { runner: room.id, attempts: old.attempts + 1 }
+    )
+    if (agreed === 'done') return undefined
+    if (agreed.runner !== room.id) return lookMs
+    const { attempts } = agreed
+    const author = { via: 'job', name: nameOf(item), user: job.user, depth: job.depth } as const
+    try {
+      await attempt(parts, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
+    } catch (error) {
+      await proposer.propose(old =>
+        old !== 'done' && old?.runner === room.id ? { attempts } : old
+      )
+      throw error
+    }
+    ended.set(lane, job.id)
+  }
+  await proposer.propose(() => 'done')
+  return undefined
+}
+
+async function attempt(parts: JobParts, call: Required<Call>, job: StoredJob): Promise<void> {
+  const { item, attempts, author } = call
+  // A job that ends its process reports nothing.
+  if (attempts > stuckAfterAttempts && !parts.stuck.has(stuckNameOf(item)))
+    await listAsStuck(
+      parts,
+      call,
+      'No attempt has ended. This job may be what crashes the back ends.'
+    )
+  // A mail must not tell of something that a restored back end would not have.
+  await backedUp(parts.peer)
+  await callApp(parts, call, tools => {
+    const definition = parts.jobs.get(author.name)
+    if (definition === undefined) throw unknownJob(author.name)
+    return definition.run(job.input, { ...tools, jobId: job.id, dueAt: timeOf(item) })
+  })
+}
+
+function isRunByAnother(
+  { room, surroundings }: JobParts,
+  lane: Lane,
+  { runner, attempts }: Exclude<Agreed, 'done'>,
+  timeoutMs: number
+): boolean {
+  if (runner === undefined || runner === room.id) return false
+  const [met, nowMs] = [awaited.get(lane), surroundings.monotonicMs()]
+  const sinceMs = met?.attempts === attempts ? met.sinceMs : nowMs
+  awaited.set(lane, { attempts, sinceMs })
+  return room.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax
+}
+
+function unknownJob(name: unknown): StoreError {
+  const named = typeof name === 'string' ? JSON.stringify(name) : 'without a name'
+  return new StoreError(
+    'ERR_NOT_FOUND',
+    `This back end has no job ${named}. Add it to the option jobs.`
+  )
+}

@@ -1,0 +1,69 @@
+/** The note on one change: a line of JSON, and then the bytes of the entry's values. */
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import type { NewWrite } from '../../dynamo/core/versions/record.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import type { ChangeOrigin } from '../model/history-types.ts'
+
+export type NotedSibling = NewWrite<Uint8Array>
+
+export interface NoteHead extends ChangeOrigin {
+  readonly list: string
+  readonly id: string
+  readonly changeId: string
+  readonly source: string
+  readonly depth: number | undefined
+  /** The retention of its line, which is 0 for ever. A collection without a history has none. */
+  readonly keepMs: number | undefined
+  readonly hasHook: boolean
+}
+
+interface StoredHead extends NoteHead {
+  readonly siblings: readonly (Omit<NotedSibling, 'value'> & {
+    readonly bytes: number | undefined
+    readonly isIn: readonly [before: boolean, after: boolean]
+  })[]
+}
+
+export interface Siblings {
+  readonly before: readonly NotedSibling[]
+  readonly after: readonly NotedSibling[]
+}
+
+/** An entry may be as large as any value, and its note has it twice. */
+const partBytes = 512 * 1024
+
+/** The first part goes into the queue. Its first byte says how many further ones there are. */
+export function encodeNote(head: NoteHead, { before, after }: Siblings): readonly Uint8Array[] {
+  const all = [...new Set([...before, ...after])]
+  const siblings = all.map(each => {
+    const { dot, request, wallTime, clusterMs, value } = each
+    const isIn = [before.includes(each), after.includes(each)] as const
+    return { dot, request, wallTime, clusterMs, bytes: value?.length, isIn }
+  })
+  const line = utf8(`_${JSON.stringify({ ...head, siblings } satisfies StoredHead)}\n`)
+  const bytes = concatBytes(line, ...all.flatMap(({ value }) => (value ? [value] : [])))
+  const count = Math.ceil(bytes.length / partBytes)
+  bytes[0] = count - 1
+  return Array.from({ length: count }, (_, at) =>
+    bytes.subarray(at * partBytes, (at + 1) * partBytes)
+  )
+}
+
+export function furtherKeysOf(item: string, first: Uint8Array): readonly string[] {
+  return Array.from({ length: first[0] ?? 0 }, (_, at) => `@jobs:1:part:${item}:${at}`)
+}
+
+export function decodeNote(parts: readonly Uint8Array[]): NoteHead & Siblings {
+  const bytes = concatBytes(...parts)
+  let at = bytes.indexOf(0x0a, 1) + 1
+  const { siblings, ...head } = JSON.parse(textOf(bytes.subarray(1, at)) ?? '') as StoredHead
+  const all = siblings.map(({ bytes: length, ...sibling }) => ({
+    ...sibling,
+    value: length === undefined ? undefined : bytes.subarray(at, (at += length))
+  }))
+  return {
+    ...head,
+    before: all.filter(({ isIn }) => isIn[0]),
+    after: all.filter(({ isIn }) => isIn[1])
+  }
+}

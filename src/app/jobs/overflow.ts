@@ -1,0 +1,83 @@
+/**
+ * Bounds the changes that a back end keeps in memory. An import makes notes faster than they are
+ * worked off, so those that do not fit stay on the disk, and a scan finds them when there is room.
+ */
+import type { KeyPart } from '../../store/api/keys.ts'
+import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
+import type { Lane, Lanes, LanesParts } from '../runtime/lanes.ts'
+import { groupOf, queueOf } from './stored.ts'
+
+interface OverflowParts {
+  /** For each collection. */
+  readonly changesMax: number
+  changesIn(group: string): number
+  isMine(item: string): boolean
+  add(item: string): void
+  range(list: string, options: RangeOptions): Promise<RangeResult>
+  lanes(run: LanesParts['run']): Lanes
+}
+
+const lookMs = 250
+const pageItemsMax = 256
+
+/** A scan reads the changes of one collection in one list of the queue. */
+const scanOf = (item: string): string => `${groupOf(item)}:${queueOf(item)}`
+
+export class Overflow {
+  readonly #parts: OverflowParts
+  readonly #scans: Lanes
+  readonly #cursors = new Map<string, KeyPart>()
+  /** Scans that must begin again, because a change was left out since they began. */
+  readonly #outdated = new Set<string>()
+  /** Scans that are needed if this back end takes shards over. */
+  readonly #ofOthers = new Set<string>()
+
+  constructor(parts: OverflowParts) {
+    this.#parts = parts
+    this.#scans = parts.lanes(lane => this.#readPage(lane))
+  }
+
+  /** Adds the change, now or later. Those of other back ends get at most half of the room. */
+  offer(item: string): void {
+    const [count, { changesMax }] = [this.#parts.changesIn(groupOf(item)), this.#parts]
+    if (count < changesMax / 2) this.#parts.add(item)
+    else if (!this.#parts.isMine(item)) this.#ofOthers.add(scanOf(item))
+    else if (count < changesMax) this.#parts.add(item)
+    else this.#need(scanOf(item))
+  }
+
+  /** True if an earlier change of the same entry may be only on the disk. */
+  mayPrecede(item: string): boolean {
+    return this.#scans.all.has(scanOf(item))
+  }
+
+  shardsChanged(): void {
+    for (const scan of this.#ofOthers) this.#need(scan)
+    this.#ofOthers.clear()
+  }
+
+  #need(scan: string): void {
+    this.#outdated.add(scan)
+    this.#scans.add(scan, scan)
+  }
+
+  async #readPage({ name: scan }: Lane): Promise<number | void> {
+    const group = groupOf(scan)
+    const list = scan.slice(group.length + 1)
+    // The last tenth is left to users' edits, so that they need not wait for the whole import.
+    const room = Math.ceil(0.9 * this.#parts.changesMax) - this.#parts.changesIn(group)
+    if (room <= 0) return lookMs
+    if (!this.#cursors.has(scan)) this.#outdated.delete(scan)
+    const { entries, next } = await this.#parts.range(list, {
+      from: this.#cursors.get(scan) ?? `${group}:`,
+      to: `${group};`,
+      limit: Math.min(room, pageItemsMax)
+    })
+    for (const { itemText: item = '' } of entries)
+      if (this.#parts.isMine(item)) this.#parts.add(item)
+      else this.#ofOthers.add(scan)
+    if (next !== undefined) return void this.#cursors.set(scan, next)
+    this.#cursors.delete(scan)
+    return this.#outdated.has(scan) ? lookMs : this.#scans.remove(scan, scan)
+  }
+}

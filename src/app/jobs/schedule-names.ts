@@ -1,0 +1,37 @@
+/**
+ * Which schedules the app has. A run that an outage has missed is made up, and a run from the time
+ * when the app lacked the schedule is not. To tell them apart, each start leaves the names behind.
+ */
+import { pause } from '../../store/support/surroundings.ts'
+import { anyJson } from '../actions/stored.ts'
+import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import type { Schedule } from './schedules.ts'
+import { scheduleNamesKey } from './stored.ts'
+
+const againMs = 2000
+
+/** Tries until the names are stored, and never rejects. False if the signal has aborted first. */
+export async function publishSchedules(
+  parts: ProposerParts,
+  schedules: readonly Schedule[],
+  startedAtMs: number
+): Promise<boolean> {
+  const { peer, surroundings, signal } = parts
+  const names = schedules.map(({ name }) => name)
+  while (!signal.aborted)
+    try {
+      const { read, write } = majorityOf(peer)
+      const { values, context } = await peer.get(scheduleNamesKey, { ...read, signal })
+      const before = new Set(values.flatMap(bytes => anyJson.decode(bytes) as readonly string[]))
+      const added = schedules.filter(({ name }) => !before.has(name))
+      // 0.6.0 has left no names, and its schedules go on.
+      if (values.length > 0) for (const each of added) await each.skipUntil(parts, startedAtMs)
+      if (added.length > 0 || before.size !== names.length)
+        await peer.put(scheduleNamesKey, context, anyJson.encode(names), { ...write, signal })
+      return true
+    } catch {
+      // An outage and a full server are reported elsewhere.
+      await pause(surroundings, againMs, signal)
+    }
+  return false
+}

@@ -1,0 +1,48 @@
+/** Where jobs and noted changes wait (`README.md`). */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { utf8 } from '../../store/support/text.ts'
+
+/** The number is that of the format. All servers must agree on how many lists there are. */
+export const queuePrefix = '@jobs:1:queue-'
+export const queueLists: readonly string[] = Array.from({ length: 8 }, (_, at) => queuePrefix + at)
+export const runKey = (id: string): string => `@jobs:1:run:${id}`
+export const scheduleKey = (name: string): string => `@jobs:1:schedule:${name}`
+export const scheduleNamesKey = '@jobs:1:schedules'
+
+export interface StoredJob {
+  readonly id: string
+  readonly input?: unknown
+  readonly user?: string | undefined
+  readonly depth?: number | undefined
+  /** Is set for a job that is due at once, whatever the clock of the back end that finds it says. */
+  readonly isDue?: boolean
+}
+
+export const digestOf = (...parts: readonly unknown[]): string =>
+  toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, 12))
+
+/** A lane is `KIND:NAME:DIGEST`, and an item `LANE:PLACE`. Places sort by their time. */
+export const laneNamed = (kind: 'job' | 'change', name: string, digest: string): string =>
+  `${kind}:${name}:${digest}`
+
+export const isChange = (laneOrItem: string): boolean => laneOrItem.startsWith('change:')
+
+const timeDigits = 11
+
+export const placeAt = (time: number): string => time.toString(36).padStart(timeDigits, '0')
+export const laneOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
+export const placeOf = (item: string): string => item.slice(item.lastIndexOf(':') + 1)
+export const timeOf = (item: string): number =>
+  Number.parseInt(placeOf(item).slice(0, timeDigits), 36)
+export const nameOf = (laneOrItem: string): string => laneOrItem.split(':')[1] ?? ''
+/** All lanes of one job, or of one collection. */
+export const groupOf = (laneOrItem: string): string => laneOrItem.split(':', 2).join(':')
+/** The back ends divide the lanes among them by these two hexadecimal digits. */
+export const shardOf = (laneOrItem: string): string => laneOrItem.split(':')[2]?.slice(0, 2) ?? ''
+export const queueOf = (laneOrItem: string): string =>
+  queuePrefix + (Number.parseInt(shardOf(laneOrItem), 16) % queueLists.length)
+export const keyOf = (item: string): readonly [list: string, item: string] => [queueOf(item), item]
+
+export const firstOf = (items: Iterable<string>): string =>
+  [...items].reduce((first, item) => (item < first ? item : first))

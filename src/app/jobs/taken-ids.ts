@@ -1,0 +1,54 @@
+/**
+ * Tells `onError` of a start for later whose id another start has taken, as when a reminder is
+ * moved. Only one of the two runs. An app may mean just that, so it is told once for each job.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { anyJson } from '../actions/stored.ts'
+import type { ActionFailure } from '../actions/types.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { laneNamed, queueOf, runKey, timeOf, type StoredJob } from './stored.ts'
+
+interface Parts {
+  readonly peer: Peer
+  readonly onError: (failure: ActionFailure) => unknown
+}
+
+export class TakenIds {
+  readonly #parts: Parts
+  readonly #told = new Set<string>()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  /** Never rejects: a server that refuses the reads may still take the job. */
+  async check(name: string, dueAt: number, job: StoredJob): Promise<void> {
+    if (this.#told.has(name)) return
+    const isTaken = await this.#isTaken(name, dueAt, job).catch(() => false)
+    if (!isTaken || this.#told.has(name)) return
+    this.#told.add(name)
+    const error = new StoreError(
+      'ERR_CONFLICT',
+      `The job ${JSON.stringify(name)} was started twice with one id, for another time or input. Only the start that is due first runs. To move or repeat a job, put its time into its id, and let it check whether it is still needed.`
+    )
+    const action = { kind: 'job', name, user: job.user ?? '', id: job.id } as const
+    void (async () => this.#parts.onError({ stage: 'store', action, error }))().catch(
+      () => undefined
+    )
+  }
+
+  async #isTaken(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
+    const { peer } = this.#parts
+    const [lane, { read }] = [laneNamed('job', name, id), majorityOf(peer)]
+    // The semicolon follows the colon.
+    const ofLane = { ...read, from: `${lane}:`, to: `${lane};`, limit: 1 }
+    const [waiting] = (await peer.range(queueOf(lane), ofLane)).entries
+    const [bytes] = waiting?.values ?? []
+    if (bytes === undefined) return (await peer.get(runKey(id), read)).values.length > 0
+    return (
+      timeOf(waiting?.itemText ?? '') !== Math.floor(dueAt) ||
+      JSON.stringify((anyJson.decode(bytes) as StoredJob).input) !== JSON.stringify(input)
+    )
+  }
+}

@@ -1,0 +1,62 @@
+/** The background work of `testApp`, which a test can wait for, and whose clock it can move. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { startBackground, type BackgroundParts } from './background.ts'
+import type { Declared } from './declarations.ts'
+import type { Jobs } from './types.ts'
+
+interface TestBackground {
+  readonly jobs: Jobs
+  readonly settled: () => Promise<void>
+  readonly advanceClock: (to: number | Date) => Promise<void>
+}
+
+const lookMs = 2
+
+/** `sent` waits for the devices. */
+export function testBackground(
+  parts: BackgroundParts,
+  declared: Declared,
+  sent: () => Promise<unknown>
+): TestBackground {
+  let aheadMs = 0
+  const nowMs = (): number => realSurroundings.wallMs() + aheadMs
+  // A hook computes the time of a reminder from `at`, so that moves with the clock of the jobs.
+  const hooks = new Map(declared.hooks)
+  for (const [name, hook] of declared.hooks)
+    hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
+  const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, { ...declared, hooks })
+  const { signal } = endingWith(parts.peer)
+
+  const rowsWritten = (): number =>
+    derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)
+
+  async function settled(): Promise<void> {
+    await sent()
+    await worker?.hurry()
+    // A hook may change the source of a derived list, and that list may have a hook.
+    for (let before = -1; before !== rowsWritten();) {
+      before = rowsWritten()
+      while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
+      for (const derivation of derivations) await derivation.caughtUp()
+    }
+  }
+
+  async function advanceClock(to: number | Date): Promise<void> {
+    const byMs = to instanceof Date ? to.getTime() - nowMs() : to
+    if (!Number.isFinite(byMs) || byMs < 0)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        'advanceClock needs milliseconds from 0 up, or a later Date.'
+      )
+    const endMs = nowMs() + byMs
+    await settled()
+    while (nowMs() < endMs) {
+      aheadMs += Math.max(Math.min(worker?.nextDueAt() ?? endMs, endMs) - nowMs(), 0)
+      await settled()
+    }
+  }
+
+  return { jobs, settled, advanceClock }
+}

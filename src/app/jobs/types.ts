@@ -1,0 +1,116 @@
+/** The public types of background jobs and hooks. */
+import type { CollectionReads } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Applying } from '../actions/definition.ts'
+import type { StartingJobs, StartJobOptions } from '../actions/job-starts.ts'
+import type { DerivedList } from '../derive/types.ts'
+import type { ChangeOrigin } from '../model/history-types.ts'
+import type { ModelCollections, TeamCollections } from '../model/types.ts'
+import type { AppRules } from '../model/rules.ts'
+import type { TeamServer } from '../members/types.ts'
+
+/** What a job or a hook works with. Its steps are those of an action, and need no `this`. */
+export interface JobTools<Rules = unknown>
+  extends Pick<Applying, 'step' | 'update' | 'once' | 'strict'>, StartingJobs {
+  /** The back end's peer, which reads and writes everything. */
+  readonly peer: Peer
+  /** The collections of the model, as `collectionsOf` gives them. It needs the option `model`. */
+  readonly collections: ModelCollections<Rules>
+  /** The back end's calls for teams. It needs the option `model` or `teams`. */
+  readonly teams: Rules extends AppRules ? TeamServer<Rules> : undefined
+}
+
+/** What a job gets beside its input. */
+export interface RunningJob<Rules = unknown> extends JobTools<Rules> {
+  /** The same in each attempt, so another service can take it as an idempotency key. */
+  readonly jobId: string
+  /** The time for which it was started or scheduled, in milliseconds since 1970. */
+  readonly dueAt: number
+}
+
+/** One kind of background job. */
+export interface JobDefinition<Input = never, Rules = unknown> {
+  /**
+   * Does the work, within `timeoutMs`. It runs again if it throws, or if its back end crashes. An
+   * error with `retryAfterMs` delays that by up to a day. A scheduled run has no input.
+   */
+  readonly run: (input: Input, job: RunningJob<Rules>) => unknown
+  /** After this time, up to a day, an attempt counts as failed, and the next begins. @default a minute */
+  readonly timeoutMs?: number | undefined
+  /** A cron expression, such as `'0 7 * * MON-FRI'`. @default it runs only when it is started */
+  readonly schedule?: string | undefined
+  /** The time zone of the schedule, such as `'Europe/Berlin'`. @default 'UTC' */
+  readonly timeZone?: string | undefined
+}
+
+/** What a hook gets: one change of an entry, and the tools of a job. */
+export interface ChangedEntry<Value = unknown, Rules = unknown, Team = string | undefined>
+  extends ChangeOrigin, JobTools<Rules> {
+  /** The id of the entry. */
+  readonly id: string
+  /** The id of its team. A private or public collection has none. */
+  readonly team: Team
+  /** The name of its list, which has all its groups. */
+  readonly list: string
+  /** The whole entry as the server had it, or `undefined` if it is new. */
+  readonly before: Value | undefined
+  /** The entry with the change, or `undefined` if it is deleted. */
+  readonly after: Value | undefined
+  /** The same in each call for this change, so another service can take it as an idempotency key. */
+  readonly changeId: string
+}
+
+/** The value of each collection that the server can read. */
+type Values<Rules, All = Rules extends { readonly types?: infer Types } ? Types : unknown> = {
+  [
+    Name in keyof All as All[Name] extends { readonly peer: unknown } ? Name : never
+  ]: All[Name] extends CollectionReads<infer Value> ? Value : never
+}
+
+type Hooks<Rules> = {
+  readonly [Name in keyof Values<Rules>]?: (
+    change: ChangedEntry<
+      Values<Rules>[Name],
+      Rules,
+      Name extends keyof TeamCollections<Rules> ? string : undefined
+    >
+  ) => unknown
+}
+
+type DerivedLists<All> = {
+  readonly [Into in keyof All]?: {
+    [From in keyof All & string]: DerivedList<From, All[From], All[Into]>
+  }[keyof All & string]
+}
+
+/** The options of `startServer` and `testApp` for work that no user waits for. */
+export interface BackgroundOptions<Rules = unknown, JobRules = NoInfer<Rules>> {
+  /** The background jobs by name. @default none */
+  readonly jobs?: Readonly<Record<string, JobDefinition<never, JobRules>>> | undefined
+  /**
+   * For collections of the model, a hook that is called after each change: at least once, and in
+   * order for one entry. It has a minute, and is called again if it throws.
+   * @default none
+   */
+  readonly onChange?: NoInfer<Hooks<Rules>> | undefined
+  /** The collections of the model that the server fills from others, by name. @default none */
+  readonly derived?: NoInfer<DerivedLists<Values<Rules>>> | undefined
+}
+
+/** The background jobs of a back end. */
+export interface Jobs {
+  /**
+   * Starts a job, and resolves when that is stored. The input is JSON, and is deleted when the job
+   * is done. Fails with `ERR_NOT_FOUND` for a name that the option `jobs` lacks.
+   *
+   * @example await mesh.jobs.start('mail', { to: 'ada@example.com' }, { at: Date.now() + 60_000 })
+   */
+  start(this: void, name: string, input?: unknown, options?: StartJobOptions): Promise<void>
+  /**
+   * Returns how many jobs and changes wait, for how many the last attempt here has failed, how many
+   * are stuck, and counts since the start.
+   *
+   * @example console.log(mesh.jobs.metrics()['jobs.waiting'])
+   */
+  metrics(this: void): Readonly<Record<string, number>>
+}

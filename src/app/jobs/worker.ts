@@ -1,0 +1,362 @@
+/** One back end at the queue: it follows the lists, and runs the lanes of its shards. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { actionTurnsMax, waitingChangesMax } from '../../dynamo/core/limits.ts'
+import type { ListChanges } from '../../store/api/changes.ts'
+import type { KeyPart } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
+import { jobSenderPrefix, pauseKey, stuckList } from '../../store/support/action-keys.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { holdUpStop } from '../../store/support/before-stop.ts'
+import { Lanes, type Lane, type LanesParts } from '../runtime/lanes.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { pause } from '../../store/support/surroundings.ts'
+import { followList } from '../actions/follow-list.ts'
+import { StuckActions } from '../actions/stuck-actions.ts'
+import type { ActionFailure } from '../actions/types.ts'
+import { majorityOf, type Majority } from '../agree/paxos.ts'
+import { FailedCall, stuckNameOf } from './calls.ts'
+import { Changes, type ChangeParts } from './changes.ts'
+import type { Declared } from './declarations.ts'
+import { Gathering } from './gathering.ts'
+import { runJob, type JobParts } from './job-run.ts'
+import { furtherKeysOf } from './note.ts'
+import { Overflow } from './overflow.ts'
+import { Shards } from './shards.ts'
+import { firstOf, groupOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
+
+export type WorkerParts = Declared &
+  Pick<JobParts, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
+  Pick<ChangeParts, 'model' | 'counts'> & {
+    readonly onError: (failure: ActionFailure) => unknown
+    /** The result of `publishSchedules`. */
+    readonly published?: Promise<boolean>
+    readonly changesMax?: number | undefined
+  }
+
+type Found = Pick<GetResult, 'values' | 'context'>
+
+const lookMs = 1000
+const reportEveryMs = 5000
+/** Lines at a time in one collection. A user's read of a list waits behind their scans. */
+const linesAtOnce = 16
+const fresh = { notesMax: 256, bytesMax: 4096 }
+const page = { limit: 32, bytesMax: 1_000_000 }
+
+export class Worker {
+  readonly #parts: JobParts & WorkerParts
+  readonly #ending: AbortController
+  readonly #stopping = new AbortController()
+  readonly #shards: Shards
+  readonly #changes: Changes
+  /** A change comes here first, so that a hook which fails or hangs holds up no history. */
+  readonly #lines: Lanes
+  /** The last item of a lane that has passed there. A read from it on meets few tombstones. */
+  readonly #recorded = new RecentMap<string, string>(16_384)
+  /** Small notes as the feed has just shown them. The only server need not read those again. */
+  readonly #fresh = new RecentMap<string, { found: Found; dueMs: number }>(fresh.notesMax)
+  readonly #gathering = new Gathering()
+  /** A hook must not tell anybody of a change that a restore would lose. */
+  readonly #backedUp = new Map<string, Promise<void>>()
+  readonly #calls: Lanes
+  readonly #schedules: Lanes
+  readonly #overflow: Overflow
+  readonly #stages: readonly Lanes[]
+  /** The lists whose feeds have caught up once. Until then a lane may lack its first item. */
+  readonly #loaded = new Set<string>()
+  readonly #counts = { done: 0, errors: 0 }
+  #pause: { readonly askedMs: number; readonly isPaused: Promise<boolean> } | undefined
+  #reportedMs = -Infinity
+  #stopped: Promise<void> | undefined
+
+  constructor(given: WorkerParts) {
+    const { peer, surroundings, schedules } = given
+    this.#ending = endingWith(peer)
+    const { signal } = this.#ending
+    const basics = { peer, surroundings, signal }
+    this.#lines = this.#lanes(given, linesAtOnce, lane => this.#record(lane))
+    this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
+    this.#schedules = this.#lanes(given, 1, async ({ name }) =>
+      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#parts)
+    )
+    this.#stages = [this.#lines, this.#calls, this.#schedules]
+    this.#overflow = new Overflow({
+      changesMax: given.changesMax ?? waitingChangesMax,
+      changesIn: group => this.#lines.itemsIn(group) + this.#calls.itemsIn(group),
+      isMine: item => this.#shards.isMine(item),
+      add: item => this.#addChange(item),
+      range: (list, options) => this.#range(list, options),
+      lanes: run => this.#lanes(given, 1, run, () => true)
+    })
+    const running = (): string[] => this.#stages.flatMap(lanes => [...lanes.running.keys()])
+    this.#shards = new Shards(basics, running, () => {
+      this.#overflow.shardsChanged()
+      this.#lookAgain()
+    })
+    this.#parts = {
+      ...given,
+      signal,
+      room: this.#shards.room,
+      stuck: new StuckActions(basics, async name => {
+        const { values } = await this.#read(name.slice(jobSenderPrefix.length))
+        return values.length === 0
+      }),
+      failed: failure => {
+        this.#counts.errors += 1
+        // A reporter that throws must not end a lane.
+        void (async () => given.onError(failure))().catch(() => undefined)
+      }
+    }
+    this.#changes = new Changes(this.#parts)
+    const letGo = holdUpStop(peer, ({ timeoutMs }) => {
+      void this.stop()
+      return pause(surroundings, timeoutMs, signal)
+    })
+    signal.addEventListener('abort', () => {
+      letGo()
+      this.#stopping.abort()
+    })
+    for (const lane of schedules.keys()) this.#schedules.add(lane, lane)
+    for (const list of [stuckList, ...queueLists])
+      void followList(this.#parts, list, news => this.#took(list, news))
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    const lanes = this.#waiting()
+    return {
+      'jobs.waiting': lanes.reduce((sum, { items }) => sum + items.size, 0),
+      'jobs.failing': this.#lines.failing + this.#calls.failing,
+      'jobs.stuck': this.#parts.stuck.count,
+      'jobs.done': this.#counts.done,
+      'jobs.errors': this.#counts.errors
+    }
+  }
+
+  /** For tests: starts the scheduled runs that are due, and ends every wait. */
+  async hurry(): Promise<void> {
+    for (const [lane, schedule] of this.#parts.schedules)
+      if (!this.#calls.all.has(lane)) await schedule.catchUp(this.#parts)
+    for (const lanes of this.#stages) for (const lane of lanes.all.keys()) lanes.hurry(lane)
+  }
+
+  /** For tests: the next time at which a job or a schedule is due. */
+  nextDueAt(): number {
+    const nowMs = this.#parts.nowMs()
+    return [
+      ...[...this.#calls.all.values()].flatMap(({ items }) => [...items].map(timeOf)),
+      ...[...this.#parts.schedules.values()].map(schedule => schedule.after(nowMs))
+    ].reduce((first, atMs) => (atMs > nowMs && atMs < first ? atMs : first), Infinity)
+  }
+
+  /** For tests: true if all that the queue has is due later, or rests after a failure. */
+  async isSettled(): Promise<boolean> {
+    const { peer, nowMs } = this.#parts
+    const { done } = this.#counts
+    for (const list of queueLists) {
+      let from: Uint8Array | undefined
+      do {
+        const { entries, next } = await peer.range(list, { from })
+        for (const { itemText: item = '' } of entries) {
+          const lane = this.#calls.all.get(laneOf(item))
+          if (lane?.items.has(item) !== true) return false
+          if (lane.failures === 0 && (isChange(item) || timeOf(item) <= nowMs())) return false
+        }
+        from = next
+      } while (from !== undefined)
+    }
+    return done === this.#counts.done && this.#stages.every(({ running }) => running.size === 0)
+  }
+
+  /** It leaves the room last, so that nobody takes over what it still runs. */
+  stop(): Promise<void> {
+    if (this.#stopped !== undefined) return this.#stopped
+    this.#shards.room.announceStop()
+    this.#stopping.abort()
+    const runs = this.#stages.flatMap(({ running }) => [...running.values()])
+    return (this.#stopped = Promise.all(runs).then(() => this.#ending.abort()))
+  }
+
+  #lanes(
+    { surroundings }: WorkerParts,
+    atOnce: number,
+    run: LanesParts['run'],
+    mayRun = (lane: string): boolean =>
+      this.#loaded.has(stuckList) && this.#loaded.has(queueOf(lane)) && this.#shards.isMine(lane)
+  ): Lanes {
+    return new Lanes({
+      surroundings,
+      signal: this.#stopping.signal,
+      atOnce,
+      groupOf,
+      backoff: { firstMs: 200, longestMs: 30_000 },
+      restMsAfter: error => (error instanceof FailedCall ? error.retryAfterMs : 0),
+      mayRun,
+      run: async lane => {
+        if (await this.#isPaused()) return 3 * lookMs
+        return lane.items.size > 0 ? run(lane) : 0
+      },
+      onError: error => {
+        // An outage fails all lanes alike.
+        const nowMs = surroundings.monotonicMs()
+        if (error instanceof FailedCall || nowMs - this.#reportedMs < reportEveryMs) return
+        this.#reportedMs = nowMs
+        this.#parts.failed({ stage: 'store', action: undefined, error })
+      },
+      onRunEnd: () => this.#shards.runEnded()
+    })
+  }
+
+  #lookAgain(): void {
+    for (const lanes of this.#stages) lanes.lookAgain()
+  }
+
+  #took(list: string, { changes, reset, isCurrent }: Omit<ListChanges, 'cursor'>): void {
+    if (reset) this.#reset(list)
+    for (const entry of changes) {
+      const item = entry.itemText ?? ''
+      if (list !== stuckList) {
+        if (entry.values.length === 0) this.#remove(item)
+        else if (isChange(item)) this.#tookChange(item, entry)
+        else this.#calls.add(laneOf(item), item)
+      } else if (item.startsWith(jobSenderPrefix)) {
+        const news = this.#parts.stuck.took(item, entry)
+        if (news?.isOrder === true) this.#calls.hurry(news.sender.slice(jobSenderPrefix.length))
+      }
+    }
+    if (!isCurrent || this.#loaded.has(list)) return
+    this.#loaded.add(list)
+    this.#lookAgain()
+  }
+
+  #tookChange(item: string, found: Found): void {
+    const dueMs = this.#gathering.dueMsOf(this.#parts.surroundings.monotonicMs())
+    if (found.values.every(({ length }) => length <= fresh.bytesMax))
+      this.#fresh.set(item, { found, dueMs })
+    this.#overflow.offer(item)
+  }
+
+  #reset(list: string): void {
+    this.#loaded.delete(list)
+    if (list === stuckList) return this.#parts.stuck.reset()
+    for (const { name, items } of this.#waiting())
+      if (queueOf(name) === list) for (const item of items) this.#remove(item)
+  }
+
+  #waiting(): readonly Lane[] {
+    return [...this.#lines.all.values(), ...this.#calls.all.values()]
+  }
+
+  #awaitsCall(item: string): boolean {
+    return this.#calls.all.get(laneOf(item))?.items.has(item) === true
+  }
+
+  #addChange(item: string): void {
+    if (!this.#awaitsCall(item)) this.#lines.add(laneOf(item), item)
+  }
+
+  #remove(item: string): void {
+    for (const lanes of [this.#lines, this.#calls]) lanes.remove(laneOf(item), item)
+    this.#backedUp.delete(item)
+    this.#fresh.take(item)
+  }
+
+  async #record({ items }: Lane): Promise<number | void> {
+    const first = firstOf(items)
+    const waitMs =
+      (this.#fresh.get(first)?.dueMs ?? -Infinity) - this.#parts.surroundings.monotonicMs()
+    if (waitMs > 0) return waitMs
+    const { owners } = this.#parts.peer.place(keyOf(first))
+    if (owners.length > 1 || this.#overflow.mayPrecede(first)) await this.#recordUpTo(first)
+    if (!items.has(first)) return undefined
+    const shown = this.#fresh.take(first)?.found
+    if (shown !== undefined && owners.length === 1 && owners[0] === this.#parts.peer.peerId)
+      return this.#recordOne(first, shown)
+    const read = await this.#read(first)
+    return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
+  }
+
+  /** The feed comes from one server, which may have missed an earlier note. */
+  async #recordUpTo(first: string): Promise<void> {
+    const name = laneOf(first)
+    let from: KeyPart | undefined = firstOf([first, this.#recorded.get(name) ?? `${name}:`])
+    while (from !== undefined) {
+      const read: RangeResult = await this.#range(queueOf(name), { from, to: `${first}!` })
+      for (const entry of read.entries) await this.#recordOne(entry.itemText ?? '', entry)
+      from = read.next
+    }
+  }
+
+  async #recordOne(item: string, found: Found): Promise<void> {
+    const [bytes] = found.values
+    if (bytes === undefined || this.#awaitsCall(item)) return
+    const hasHook = await this.#changes.record(item, bytes)
+    this.#recorded.set(laneOf(item), item)
+    if (!hasHook) return this.#finish(item, found)
+    const saved = backedUp(this.#parts.peer)
+    if (saved !== undefined) this.#backedUp.set(item, saved)
+    this.#lines.remove(laneOf(item), item)
+    this.#calls.add(laneOf(item), item)
+  }
+
+  async #call(lane: Lane): Promise<number | void> {
+    const item = firstOf(lane.items)
+    await this.#backedUp.get(item)
+    const read = await this.#read(item)
+    const [bytes] = read.values
+    if (bytes === undefined) return this.#missing(item, read)
+    if (!isChange(item))
+      return (await runJob(this.#parts, lane, item, bytes)) ?? this.#finish(item, read)
+    await this.#changes.callHook(lane, item, bytes)
+    return this.#finish(item, read)
+  }
+
+  /** Without a tombstone it is not done: a feed may show an item before a majority has it. */
+  #missing(item: string, { siblings }: GetResult): number | void {
+    return siblings.length === 0 ? lookMs : this.#remove(item)
+  }
+
+  async #finish(item: string, { values: [bytes], context }: Found): Promise<void> {
+    const { peer, stuck, signal } = this.#parts
+    const options = { ...majorityOf(peer).write, force: true, signal }
+    for (const key of bytes && isChange(item) ? furtherKeysOf(item, bytes) : [])
+      await peer.delete(key, null, options)
+    await peer.delete(keyOf(item), context, options)
+    this.#remove(item)
+    this.#counts.done += 1
+    await stuck.clear(stuckNameOf(item))
+  }
+
+  #read(item: string): Promise<GetResult> {
+    const { peer, signal } = this.#parts
+    return peer.get(keyOf(item), { ...majorityOf(peer).read, signal })
+  }
+
+  #range(list: string, options: RangeOptions): Promise<RangeResult> {
+    const { peer, signal } = this.#parts
+    const { owners } = peer.place([list, 'any'])
+    return peer.range(list, { ...allThatAreUp(peer, owners), ...page, ...options, signal })
+  }
+
+  /** The runs of one second share a read. */
+  #isPaused(): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#parts
+    const askedMs = surroundings.monotonicMs()
+    if (this.#pause === undefined || askedMs - this.#pause.askedMs > lookMs) {
+      const read = peer.get(pauseKey, { ...majorityOf(peer).read, signal })
+      this.#pause = { askedMs, isPaused: read.then(({ values }) => values.length > 0) }
+    }
+    return this.#pause.isPaused
+  }
+}
+
+/** A coordinator that has crashed just after its commit is the only one that has the note. */
+function allThatAreUp(peer: Peer, owners: readonly string[]): Majority['read'] {
+  const { read } = majorityOf(peer)
+  const up = peer
+    .members()
+    .filter(
+      ({ peerId, self, reachability }) =>
+        owners.includes(peerId) && (self || reachability === 'reachable')
+    )
+  return { ...read, r: Math.max(read.r, up.length) }
+}

@@ -1,0 +1,73 @@
+/**
+ * Erases the lists and files of deleted teams. The work is a list in the cluster, so it holds up no
+ * user's actions, and any back end goes on with it after a crash.
+ */
+import { cutoffGraceMs } from '../../dynamo/core/limits.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { writingAs } from '../../store/support/write-author.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { listOf, randomDigits } from '../model/ids.ts'
+import { finishLeftWork, type Worker } from '../runtime/left-work.ts'
+import type { Memberships } from './memberships.ts'
+import { erasingOf } from './stored.ts'
+import type { ServeTeamsOptions } from './types.ts'
+
+/** The lists, or the keys of one part, that a grant for `prefix` covers. The platform has it. */
+export type NamesUnder = (
+  peer: Peer,
+  kind: 'lists' | 'keys',
+  prefix: Uint8Array,
+  signal: AbortSignal,
+  rest?: RegExp
+) => AsyncIterable<Uint8Array>
+
+export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {
+  readonly memberships: Memberships
+  readonly namesUnder: NamesUnder
+}
+
+/** A member's ticket counts for a moment longer, and her last writes are then on their way. */
+export const lastWritesMs: number = cutoffGraceMs + 1000
+
+/** Runs until the signal aborts. */
+export function eraseDeletedTeams(parts: EraserParts): void {
+  const { memberships } = parts
+  finishLeftWork(
+    {
+      list: erasingOf(memberships.peer),
+      begin: team => close(memberships, team),
+      waitMs: lastWritesMs,
+      finish: team => erase(parts, team)
+    },
+    parts
+  )
+}
+
+/** After a crash some members may be left, and after a restore the roster may lack the delete. */
+async function close(memberships: Memberships, team: string): Promise<void> {
+  const { refusal } = await memberships.agree(team, { type: 'delete' }, undefined, randomDigits())
+  if (refusal === undefined) await memberships.settle(team, [])
+}
+
+async function erase(parts: EraserParts, team: string): Promise<void> {
+  const { peer, rules } = parts.memberships
+  for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
+  await parts.memberships.forget(team)
+}
+
+/** Erases all that a grant for `group` covers: its list, its subgroups, shared text and files. */
+export async function eraseGroup(
+  peer: Peer,
+  group: string,
+  { namesUnder, files, signal }: Pick<EraserParts, 'namesUnder' | 'files' | 'signal'>
+): Promise<void> {
+  const options = { w: majorityOf(peer).write.w, signal }
+  await writingAs({ via: 'erasure' }, async () => {
+    for await (const list of namesUnder(peer, 'lists', utf8(group), signal))
+      await peer.deleteList(list, options)
+    for await (const key of namesUnder(peer, 'keys', utf8(group), signal))
+      await peer.delete(key, null, { ...options, force: true })
+  })
+  await files?.deleteGroup(group, { subgroups: true })
+}

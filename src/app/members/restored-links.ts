@@ -1,0 +1,49 @@
+/**
+ * Takes the invitations that a restore has ended out of the teams' lists, so that no admin's page
+ * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { lastRestore } from '../../store/support/restore-mark.ts'
+import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import type { Worker } from '../runtime/left-work.ts'
+import { forEach, type Memberships } from './memberships.ts'
+import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
+
+/** It has the time of the last restore for which that is done, so other starts read no team. */
+const doneKey = '@teams:restored'
+const backoff = { firstMs: 2000, longestMs: 300_000 }
+
+/** Runs until it has succeeded or the signal aborts, and never rejects. */
+export async function settleRestoredLinks(
+  memberships: Memberships,
+  { signal, onError }: Worker
+): Promise<void> {
+  for (let failures = 1; !signal.aborted; failures++) {
+    try {
+      return await settleOnce(memberships, signal)
+    } catch (error) {
+      // A back end may start before its servers do.
+      const isOutage = isStoreError(error) && ['QuorumError', 'ClosedError'].includes(error.class)
+      if (!isOutage && !signal.aborted) onError(error)
+    }
+    await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+  }
+}
+
+async function settleOnce(memberships: Memberships, signal: AbortSignal): Promise<void> {
+  const { peer } = memberships
+  const strict = { ...memberships.strict, signal }
+  const restored = String((await lastRestore(peer, strict)).rolledBackAtMs)
+  if ((await peer.get(doneKey, strict)).texts.includes(restored)) return
+  let [from, teams] = [undefined as Uint8Array | undefined, 0]
+  do {
+    const { entries, next } = await allTeamsOf(peer).entries({ ...strict, from, limit: 200 })
+    await forEach(entries, async ({ id }) => {
+      const { value } = await teamListOf(peer, id).get(aboutId, strict)
+      if ((value?.invitations ?? []).length > 0) await memberships.settle(id, [])
+    })
+    teams += entries.length
+    from = next
+  } while (from !== undefined)
+  if (teams > 0) await peer.update(doneKey, () => restored, { signal })
+}

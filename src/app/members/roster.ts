@@ -1,0 +1,350 @@
+/**
+ * A team's *roster* says who its members are. It is a value of `agree`, so all changes of a team take
+ * effect in one order: of two admins who remove each other, the second is no admin any more.
+ *
+ * This file is pure. `memberships.ts` agrees on its results, and writes them to the lists.
+ */
+import { assert } from '../../dynamo/core/errors.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import { utf8Bytes } from '../../store/support/text.ts'
+import { hashOf } from '../model/ids.ts'
+import { teamLimits } from '../model/team-limits.ts'
+import type { TeamRefusal } from '../model/refusals.ts'
+import { accessesOfRole, rankOf, unlimitedAccesses, type CheckedRules } from '../model/rules.ts'
+import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
+
+export interface Roster {
+  readonly format: 1
+  /** Rises with each change, to the time at least. So it also passes the rows of a restored backup. */
+  readonly version: number
+  readonly name: string
+  readonly founder?: string | undefined
+  /** In the order of joining. A deleted team keeps them until its data is erased. */
+  readonly members: readonly (readonly [user: string, role: string])[]
+  readonly invitations: readonly (StoredInvitation & { readonly version: number })[]
+  /** A user whom an admin has removed, or given another role, cannot come back by an older link. */
+  readonly barred: readonly Bar[]
+  /** The ids of the last requests, so that one which is repeated after a crash counts once. */
+  readonly requests: readonly string[]
+  /** The hashes of the members who are being erased, which takes seconds. Absent if there are none. */
+  readonly leaving?: readonly string[] | undefined
+  readonly isDeleted?: true
+  /** The time of the last restore that this roster has met, or 0. Release 0.5.0 has written none. */
+  readonly restoredMs?: number
+}
+
+/** `refusal` is what she is told. Release 0.5.0 has stored none, and told `'no invitation'`. */
+type Bar = readonly [userHash: string, version: number, refusal?: 'removed']
+
+export type Change =
+  | { readonly type: 'found'; readonly name: string; readonly user: string }
+  | { readonly type: 'rename'; readonly name: string }
+  | ({ readonly type: 'invite' } & Omit<StoredInvitation, 'by'>)
+  | { readonly type: 'withdraw'; readonly id: string }
+  | { readonly type: 'join'; readonly id: string; readonly user: string }
+  | { readonly type: 'add'; readonly users: readonly string[]; readonly role: string }
+  | { readonly type: 'set-role'; readonly user: string; readonly role: string }
+  | { readonly type: 'remove'; readonly user: string }
+  | { readonly type: 'delete' }
+  /** Only a back end asks for it. Unlike `remove`, it is never refused. */
+  | { readonly type: 'erase'; readonly user: string }
+  /** The first phase of an erasure that may be refused, and its rollback. */
+  | { readonly type: 'prepare-erase' | 'abort-erase'; readonly user: string }
+
+export interface TeamRequest {
+  readonly id: string
+  readonly change: Change
+  /** The user who asks. A back end is none, and may do everything. */
+  readonly by: string | undefined
+  /** Those of the change's users who have as many teams as their tickets hold. */
+  readonly fullUsers: ReadonlySet<string>
+  /** Those of the change's users who are erased, and so could never use a role. */
+  readonly erasedUsers: ReadonlySet<string>
+  readonly nowMs: number
+}
+
+export type Outcome =
+  | { readonly refusal: TeamRefusal }
+  /** `users` are those whose rows must be written, even if they look right. */
+  | { readonly refusal?: undefined; readonly roster: Roster; readonly users: readonly string[] }
+
+const requestsMax = 64
+
+export function usersOf(change: Change): readonly string[] {
+  return 'users' in change ? change.users : 'user' in change ? [change.user] : []
+}
+
+export function outcomeOf(
+  rules: CheckedRules,
+  old: Roster | undefined,
+  request: TeamRequest
+): Outcome {
+  const { id, change, by, nowMs } = request
+  const users = usersOf(change)
+  if (old?.requests.includes(id) === true) return { roster: old, users }
+  const roster = old ?? (change.type === 'found' ? foundedBy(change) : undefined)
+  if (roster === undefined || roster.isDeleted) return { refusal: 'no team' }
+  if (change.type === 'found' && old !== undefined)
+    return old.founder === change.user ? { roster, users } : { refusal: 'team exists' }
+
+  const before = new Map(roster.members)
+  const isOwnChoice = ['found', 'join', 'remove'].includes(change.type) && users[0] === by
+  if (!mayManage(rules, before, by) && !isOwnChoice) return { refusal: 'not an admin' }
+  const isOut = change.type === 'remove' && !before.has(change.user)
+  if (isOut && isOwnChoice) return { roster, users: [] }
+
+  const version = Math.max(roster.version + 1, Math.floor(nowMs))
+  const changed = applied(rules, { ...roster, version }, request)
+  if (typeof changed === 'string') return { refusal: changed }
+  if (users.some(user => request.erasedUsers.has(user))) return { refusal: 'erased user' }
+  const next = tidied(rules, barring(before, withLeaving(changed, change), request), request)
+  const refusal = brokenBound(rules, roster, next, request)
+  assert(new Map(next.members).size === next.members.length, 'a user is a member once')
+  // It names no stranger, or an admin could make the back end write to any user's list.
+  return refusal === undefined ? { roster: next, users: isOut ? [] : users } : { refusal }
+}
+
+function mayManage(
+  { adminRoles }: CheckedRules,
+  members: ReadonlyMap<string, string>,
+  by: string | undefined
+): boolean {
+  return by === undefined || adminRoles.has(members.get(by) ?? '')
+}
+
+function foundedBy({ name, user }: { readonly name: string; readonly user: string }): Roster {
+  const lists = { members: [], invitations: [], barred: [], requests: [] }
+  return { format: 1, version: 0, name, founder: user, ...lists }
+}
+
+function applied(
+  rules: CheckedRules,
+  roster: Roster,
+  { change, by, nowMs }: TeamRequest
+): Roster | TeamRefusal {
+  const { invitations, version } = roster
+  const members = new Map(roster.members)
+  const giving = (role: string): Roster | TeamRefusal => {
+    for (const user of usersOf(change)) members.set(user, role)
+    return rules.roles.has(role) ? { ...roster, members: [...members] } : 'no role'
+  }
+  switch (change.type) {
+    case 'found':
+      return giving(rules.founderRole)
+    case 'rename':
+      return { ...roster, name: change.name }
+    case 'invite': {
+      const { id, role, expiresAt } = change
+      const others = invitations.filter(invitation => invitation.id !== id)
+      const invitation = { id, role, expiresAt, version, ...(by !== undefined && { by }) }
+      return rules.roles.has(role) ? { ...roster, invitations: [...others, invitation] } : 'no role'
+    }
+    case 'withdraw':
+      return { ...roster, invitations: invitations.filter(({ id }) => id !== change.id) }
+    case 'join': {
+      // A member who opens a link again keeps her role.
+      if (members.has(change.user)) return roster
+      const link = linkFor(roster, change, nowMs)
+      return typeof link === 'string' ? link : giving(link.role)
+    }
+    case 'add':
+      return giving(change.role)
+    case 'set-role':
+      return members.has(change.user) ? giving(change.role) : 'no member'
+    case 'remove':
+      return { ...roster, members: roster.members.filter(([user]) => user !== change.user) }
+    case 'delete':
+      return { ...roster, name: '', invitations: [], isDeleted: true }
+    case 'erase':
+      return without(rules, roster, change.user)
+    case 'prepare-erase':
+    case 'abort-erase':
+      return roster
+  }
+}
+
+function linkFor(
+  { invitations, barred }: Roster,
+  guest: { readonly id: string; readonly user: string },
+  nowMs: number
+): StoredInvitation | TeamRefusal {
+  const link = invitations.find(({ id, expiresAt }) => id === guest.id && expiresAt > nowMs)
+  if (link === undefined) return 'no invitation'
+  const hash = hashOf(guest.user)
+  const [, barredAt = 0, refusal] = barred.find(([user]) => user === hash) ?? []
+  return link.version < barredAt ? (refusal ?? 'no invitation') : link
+}
+
+/** A crash can leave a member marked and never erased. Giving her a role takes the mark away. */
+function withLeaving({ leaving: old = [], ...roster }: Roster, change: Change): Roster {
+  const named = ['join', 'found'].includes(change.type) ? [] : usersOf(change).map(hashOf)
+  const leaving = old.filter(hash => !named.includes(hash))
+  if (change.type === 'prepare-erase' && roster.members.some(([user]) => user === change.user))
+    leaving.push(...named)
+  return leaving.length === 0 || roster.isDeleted ? roster : { ...roster, leaving }
+}
+
+/**
+ * Ada erases her account, and relies on Ben as the other admin. Until she has gone he counts as the
+ * last one, so he can neither erase his account nor leave.
+ */
+function breaksErasure(
+  rules: CheckedRules,
+  before: Roster,
+  after: Roster,
+  { type }: Change
+): boolean {
+  if (after.leaving === undefined || type === 'erase' || type === 'abort-erase') return false
+  const adminsOf = ({ members }: Roster): Roster['members'] =>
+    members.filter(([, role]) => rules.adminRoles.has(role))
+  const keepsAdmin = (roster: Roster): boolean =>
+    adminsOf(roster).some(([user]) => roster.leaving?.includes(hashOf(user)) !== true)
+  if (adminsOf(before).length > 1 && keepsAdmin(before) && !keepsAdmin(after)) return true
+  return (
+    isHarmedByErasures(rules, after) &&
+    (type === 'prepare-erase' || !isHarmedByErasures(rules, before))
+  )
+}
+
+/**
+ * True if the prepared erasures would open a list to a member whose role could not read it, or delete
+ * a team that no user could found again.
+ */
+function isHarmedByErasures(rules: CheckedRules, roster: Roster): boolean {
+  const rest = roster.members
+    .filter(([user]) => roster.leaving?.includes(hashOf(user)))
+    .reduce((each, [user]) => without(rules, each, user), roster)
+  if (rest.isDeleted) return rules.space?.foundedMax === 0
+  const roles = new Map(roster.members)
+  return rest.members.some(([user, role]) =>
+    [...accessesOfRole(rules, role).keys()].some(
+      name => !accessesOfRole(rules, roles.get(user)).has(name)
+    )
+  )
+}
+
+function without(rules: CheckedRules, old: Roster, user: string): Roster {
+  const roster = old.founder === user ? { ...old, founder: undefined } : old
+  const heir = heirOf(rules, roster.members, user)
+  const members = roster.members
+    .filter(([member]) => member !== user)
+    .map(([member, role]) => [member, member === heir ? rules.founderRole : role] as const)
+  return members.length > 0
+    ? { ...roster, members }
+    : { ...roster, name: '', invitations: [], isDeleted: true }
+}
+
+/**
+ * Who follows `user`, if she is the last admin: the member whom the team has trusted with the most,
+ * and of those the one who has joined first.
+ */
+export function heirOf(
+  rules: CheckedRules,
+  members: Roster['members'],
+  user: string
+): string | undefined {
+  const admins = members.filter(([, role]) => rules.adminRoles.has(role))
+  if (admins.length !== 1 || admins[0]?.[0] !== user) return undefined
+  const trustOf = (role: string): number =>
+    [...unlimitedAccesses(rules, role).values()].reduce(
+      (sum, access) => sum + 1 + rankOf(access),
+      0
+    )
+  const others = members.filter(([member]) => member !== user)
+  return others.toSorted(([, a], [, b]) => trustOf(b) - trustOf(a))[0]?.[0]
+}
+
+/**
+ * A member who leaves by her own choice may come back by her link. But a removal counts also if she
+ * has just left, or she could dodge each one.
+ */
+function barring(
+  before: ReadonlyMap<string, string>,
+  roster: Roster,
+  { change, by }: TeamRequest
+): Roster {
+  const after = new Map(roster.members)
+  const barred = new Map(roster.barred.map(bar => [bar[0], bar]))
+  const isChanged = (user: string): boolean =>
+    change.type === 'remove' || (before.has(user) && before.get(user) !== after.get(user))
+  const users = usersOf(change).filter(user => user !== by && isChanged(user))
+  for (const hash of users.map(hashOf)) barred.set(hash, [hash, roster.version, 'removed'])
+  return { ...roster, barred: [...barred.values()].toSorted(([, a], [, b]) => a - b) }
+}
+
+/** A link ends with its maker's right to manage, or a removed admin could let her friends in. */
+function tidied(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest): Roster {
+  const members = new Map(roster.members)
+  const forgottenAt = roster.barred.at(-teamLimits.barred - 1)?.[1] ?? 0
+  const invitations = roster.invitations.filter(
+    ({ by, expiresAt, version }) =>
+      expiresAt > nowMs && version > forgottenAt && mayManage(rules, members, by)
+  )
+  const oldest = Math.min(...invitations.map(({ version }) => version))
+  return {
+    ...roster,
+    invitations,
+    barred: roster.barred.filter(([, version]) => version > oldest),
+    requests: [...roster.requests, id].slice(-requestsMax)
+  }
+}
+
+function brokenBound(
+  rules: CheckedRules,
+  before: Roster,
+  after: Roster,
+  { change, fullUsers }: TeamRequest
+): TeamRefusal | undefined {
+  const hasAdmin = ({ members }: Roster): boolean =>
+    members.some(([, role]) => rules.adminRoles.has(role))
+  // A team whose admins' role the app has renamed has none, and its members may still leave.
+  if (hasAdmin(before) && !hasAdmin(after)) return 'last admin'
+  if (breaksErasure(rules, before, after, change)) return 'last admin'
+  if (after.invitations.length > teamLimits.invitations) return 'too many invitations'
+  const joined = after.members.slice(before.members.length)
+  if (joined.some(([user]) => fullUsers.has(user))) return 'too many teams'
+  const isTooLarge = (): boolean =>
+    after.members.length > teamLimits.members ||
+    utf8Bytes(JSON.stringify(after.members)) > teamLimits.rosterBytes
+  return joined.length > 0 && isTooLarge() ? 'too many members' : undefined
+}
+
+/**
+ * A backup does not tell which of its links were withdrawn later, so a restore ends them all. The
+ * times are only compared for equality, so a wrong clock keeps none open.
+ */
+export function afterRestore(roster: Roster, restoredMs: number): Roster {
+  if (roster.restoredMs === restoredMs) return roster
+  return roster.restoredMs === undefined || roster.invitations.length === 0
+    ? { ...roster, restoredMs }
+    : { ...roster, restoredMs, version: roster.version + 1, invitations: [] }
+}
+
+/**
+ * Rows are written only from agreed rosters. So a row with a higher version proves that a restore
+ * has brought back an older roster, which must not give a removed member her place again. The
+ * exception is `dynamesh undo`, which brings a deleted team back by writing newer rows.
+ */
+export function caughtUp(roster: Roster, rows: readonly Entry<MemberRow & AboutRow>[]): Roster {
+  const newer = rows.filter(({ value }) => value.version > roster.version)
+  if (newer.length === 0) return roster
+  const about = newer.find(({ id }) => id === aboutId)?.value
+  if (roster.isDeleted) {
+    const { isDeleted: _isDeleted, ...rest } = roster
+    const name = about?.name
+    return name === undefined ? roster : caughtUp({ ...rest, name, members: [] }, rows)
+  }
+  const version = Math.max(...newer.map(({ value }) => value.version))
+  // Only a delete takes the name away. Its version is passed, so that all of it is settled again.
+  if (about !== undefined && about.name === undefined)
+    return { ...roster, version: version + 1, name: '', invitations: [], isDeleted: true }
+  const ids = new Set(newer.map(({ id }) => id))
+  const members = [
+    ...roster.members.filter(([user]) => !ids.has(hashOf(user))),
+    ...newer.flatMap(({ value: { user, role } }) =>
+      user === undefined || role === undefined ? [] : [[user, role] as const]
+    )
+  ]
+  // Nothing tells which links were withdrawn, and for whom.
+  return { ...roster, version, members, invitations: [] }
+}

@@ -1,0 +1,112 @@
+/** The lists that pages read, and from which grants are made. Only back ends write them. */
+import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { teamsActionName } from '../../store/support/action-keys.ts'
+import { userGroup } from '../model/ids.ts'
+import type { AppRules, CheckedRules } from '../model/rules.ts'
+import type { TeamMember, TeamSummary } from './types.ts'
+
+/** Of two values of a row, the higher version counts. So a late write undoes no later change. */
+interface Versioned {
+  readonly version: number
+}
+
+/** A row of a team's list, under the hash of the user. A past member's row has only a version. */
+export interface MemberRow extends Versioned {
+  readonly user?: string
+  readonly role?: string
+}
+
+export interface StoredInvitation {
+  /** The public key that the link's secret belongs to. */
+  readonly id: string
+  readonly role: string
+  readonly expiresAt: number
+  /** The admin who made it. A back end's link has none. */
+  readonly by?: string | undefined
+}
+
+/** The row `about` of a team's list. */
+export interface AboutRow extends Versioned {
+  readonly name?: string
+  readonly invitations?: readonly StoredInvitation[]
+}
+
+/** A row of a user's list, under the team's id. The row of a past team has only a version. */
+export interface TeamRow extends Versioned {
+  readonly name?: string
+  readonly role?: string
+  /** The version at which the user has joined. */
+  readonly since?: number
+}
+
+/** A row of the list of all teams. By its `founder`, erasing finds each roster that has her name. */
+export interface SummaryRow extends Versioned, TeamSummary {
+  readonly founder?: string
+}
+
+export type Membership = Required<TeamRow> & { readonly id: string }
+
+export const teamListName = '@team'
+export const userListName = '@teams-of'
+export const erasingListName = '@teams-erasing'
+export const allTeamsListName = '@teams-all'
+export const aboutId = '@about'
+/** The version of this row of a user's list is her generation. */
+export const generationId = '@generation'
+export const actionName = teamsActionName
+export const rosterKey = (team: string): string => `@teams:roster:${team}`
+
+function versioned<Row extends Versioned>(peer: Peer, name: string): CodecCollection<Row> {
+  const merge = (rows: readonly Row[]): Row =>
+    rows.reduce((newest, row) => (row.version > newest.version ? row : newest))
+  return peer.collection<Row>(name, {
+    codec: json<unknown>() as Codec<Row>,
+    merge,
+    checkMerge: false
+  })
+}
+
+export const teamListOf = (peer: Peer, team: string): CodecCollection<MemberRow & AboutRow> =>
+  versioned<MemberRow & AboutRow>(peer, teamListName).in(team)
+
+export const userListOf = (peer: Peer, user: string): CodecCollection<TeamRow> =>
+  versioned<TeamRow>(peer, userListName).in(userGroup(user))
+
+export const allTeamsOf = (peer: Peer): CodecCollection<SummaryRow> =>
+  versioned(peer, allTeamsListName)
+
+/** The deleted teams whose lists and files are not erased yet. */
+export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
+  versioned(peer, erasingListName)
+
+/** The team of each change that a back end's own call has begun, and not finished. */
+export const unsettledOf = (peer: Peer): CodecCollection<string> =>
+  peer.collection('@teams-unsettled', { codec: json<string>(), merge: 'last-write-wins' })
+
+/** A user's teams in the order of joining, so that a new one never takes the place of an old one. */
+export function membershipsIn(rows: readonly Entry<TeamRow>[]): readonly Membership[] {
+  return rows
+    .flatMap(({ id, value: { role, name = '', since = 0, version } }) =>
+      role === undefined ? [] : [{ id, name, role, since, version }]
+    )
+    .toSorted((a, b) => a.since - b.since)
+}
+
+export function generationIn(rows: readonly Entry<TeamRow>[]): number {
+  return rows.find(({ id }) => id === generationId)?.value.version ?? 0
+}
+
+export function membersIn(
+  { adminRoles }: CheckedRules,
+  rows: readonly Entry<MemberRow>[]
+): readonly TeamMember<AppRules>[] {
+  const members = rows.flatMap(({ value: { user, role } }) =>
+    user === undefined || role === undefined ? [] : [{ user, role }]
+  )
+  const hasOneAdmin = members.filter(({ role }) => adminRoles.has(role)).length === 1
+  return members
+    .map(member => ({ ...member, isLastAdmin: hasOneAdmin && adminRoles.has(member.role) }))
+    .toSorted((a, b) => (a.user < b.user ? -1 : 1))
+}

@@ -1,0 +1,62 @@
+/**
+ * Finishes a back end's own changes. An action is run again after a crash, but nobody repeats a call
+ * of a back end that was killed, or that a backup has only half of. So such a call leaves a note
+ * while it runs, and any back end settles the team of a note that stays.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { removalMark } from '../../store/support/removal-keys.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { randomDigits } from '../model/ids.ts'
+import { finishLeftWork, type Worker } from '../runtime/left-work.ts'
+import type { Memberships } from './memberships.ts'
+import type { Change, Outcome } from './roster.ts'
+import { unsettledOf } from './stored.ts'
+
+/** Nearly every call has ended by then. Settling beside one that has not does no harm. */
+const callMs = 10_000
+
+export async function changeByBackEnd(
+  memberships: Memberships,
+  team: string,
+  change: Change
+): Promise<Outcome> {
+  const { peer } = memberships
+  // A full server takes the note of a removal, and so refuses other changes before they have begun.
+  const isGrowth = await addsMembers(memberships, team, change)
+  const isRemoval = !isGrowth && change.type !== 'invite' && change.type !== 'rename'
+  const id = randomDigits() + (isRemoval ? removalMark : '')
+  const notes = unsettledOf(peer)
+  await notes.put(id, null, team, majorityOf(peer).write).catch((error: unknown) => {
+    // Servers that take no new key may still take a change that needs none.
+    if (isGrowth || !isStoreError(error) || error.code !== 'ERR_MAX_KEYS') throw error
+  })
+  const outcome = await memberships.agree(team, change, undefined, id)
+  if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
+  // The change is made. A note that stays only has the team settled once more.
+  await notes.delete(id, null, { force: true }).catch(() => undefined)
+  return outcome
+}
+
+/** `add` is also the call that gives a member a lower role. */
+async function addsMembers(
+  memberships: Memberships,
+  team: string,
+  change: Change
+): Promise<boolean> {
+  if (change.type !== 'add') return change.type === 'found'
+  const members = new Set((await memberships.rowsOfTeam(team)).map(({ value }) => value.user))
+  return change.users.some(user => !members.has(user))
+}
+
+/** Runs until the signal aborts. */
+export function settleLeftChanges(parts: Worker & { readonly memberships: Memberships }): void {
+  const { memberships } = parts
+  finishLeftWork(
+    {
+      list: unsettledOf(memberships.peer),
+      waitMs: callMs,
+      finish: (_, team) => memberships.settleAll(team)
+    },
+    parts
+  )
+}

@@ -1,0 +1,143 @@
+/** Takes a user who is being erased out of all teams. Each step may be repeated. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { eraseGroup, type EraserParts } from './erasing.ts'
+import { hashOf, isTeamId, listOf, randomDigits, teamOfName } from '../model/ids.ts'
+import type { Memberships } from './memberships.ts'
+import { heirOf } from './roster.ts'
+import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
+
+type Parts = Omit<EraserParts, 'onError'>
+
+/** What follows the hash of a founder in each name that a grant for founding covers. */
+const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
+
+interface Loss {
+  readonly id: string
+  readonly name: string
+  readonly isDeleted: boolean
+  readonly newAdmin?: string
+}
+
+/** What `leaveAllTeams` would do now. */
+export async function teamsLosing(memberships: Memberships, user: string): Promise<Loss[]> {
+  return (await teamsNaming(memberships, user)).flatMap(({ id, value: { name, members } }) => {
+    if (!members.some(member => member.user === user)) return []
+    const pairs = members.map(member => [member.user, member.role] as const)
+    const newAdmin = heirOf(memberships.rules, pairs, user)
+    return { id, name, isDeleted: members.length === 1, ...(newAdmin && { newAdmin }) }
+  })
+}
+
+/**
+ * The first phase of a two-phase commit: each team of the user agrees that it can do without her. A
+ * mere read would let two admins each rely on the other. If one team refuses, all are rolled back.
+ */
+export async function prepareToLeave(memberships: Memberships, user: string): Promise<void> {
+  const asked: string[] = []
+  try {
+    for (const { id, name } of await teamsLosing(memberships, user)) {
+      asked.push(id)
+      const change = { type: 'prepare-erase', user } as const
+      const { refusal } = await memberships.agree(id, change, undefined, randomDigits())
+      if (refusal === 'last admin')
+        throw new StoreError(
+          'ERR_CONFLICT',
+          `The team ${JSON.stringify(name)} needs an admin. Make another member an admin first, or delete the team.`,
+          { details: { refusal, team: id } }
+        )
+    }
+  } catch (error) {
+    const change = { type: 'abort-erase', user } as const
+    // A mark that stays takes no right from her, and the caller needs the first error.
+    await Promise.allSettled(
+      asked.map(id => memberships.agree(id, change, undefined, randomDigits()))
+    )
+    throw error
+  }
+}
+
+export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {
+  const { memberships, signal } = parts
+  const { peer, rules } = memberships
+  const rows = await memberships.rowsOfUser(user)
+  // After a crash, only one of the two lists may show a team.
+  const listed = [...membershipsIn(rows), ...(await teamsNaming(memberships, user))]
+  const deserted = await eraseStrays(parts, user)
+  for (const team of new Set(listed.map(({ id }) => id))) {
+    const outcome = await memberships.agree(
+      team,
+      { type: 'erase', user },
+      undefined,
+      randomDigits()
+    )
+    if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
+    deserted.add(team)
+  }
+  // A deleted team would be erased some seconds later anyway, but the caller is told that it is gone.
+  for (const team of deserted) {
+    if (await hasOtherMembers(memberships, team, user)) continue
+    for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
+    await memberships.forget(team)
+  }
+  await peer.deleteList(userListOf(peer, user).list, { w: majorityOf(peer).write.w, signal })
+}
+
+/** A restore may have brought back only one of these two. */
+export async function hasOtherMembers(
+  memberships: Memberships,
+  team: string,
+  user: string
+): Promise<boolean> {
+  const rows = await memberships.rowsOfTeam(team)
+  const { value } = await allTeamsOf(memberships.peer).get(team, memberships.strict)
+  const members = [...rows.map(row => row.value), ...(value?.members ?? [])]
+  return members.some(member => member.user !== undefined && member.user !== user)
+}
+
+/** A roster also names its founder, who may have left long ago. */
+async function teamsNaming(
+  { peer, strict }: Memberships,
+  user: string
+): Promise<Entry<SummaryRow>[]> {
+  const found: Entry<SummaryRow>[] = []
+  let from: Uint8Array | undefined
+  do {
+    const { entries, next } = await allTeamsOf(peer).entries({ ...strict, from, limit: 200 })
+    found.push(
+      ...entries.filter(
+        ({ value }) => value.founder === user || value.members.some(each => each.user === user)
+      )
+    )
+    from = next
+  } while (from !== undefined)
+  return found
+}
+
+/**
+ * A page fills a new team before a server knows it, so a team may have data and no roster, in any of
+ * her generations. The grant for founding also covers names that are no team's, which go at once.
+ *
+ * Resolves to the teams that have data.
+ */
+async function eraseStrays(parts: Parts, user: string): Promise<Set<string>> {
+  const { memberships, namesUnder, signal } = parts
+  const { peer, rules } = memberships
+  const options = { w: majorityOf(peer).write.w, signal }
+  const teams = new Set<string>()
+  for (const collection of rules.teamCollections)
+    for (const kind of ['lists', 'keys'] as const) {
+      const prefix = utf8(listOf(collection, hashOf(user)))
+      for await (const name of namesUnder(peer, kind, prefix, signal, anyGeneration)) {
+        // Only the team's id is read, and the rest of a name need not be a text.
+        const team = teamOfName(toMapKey(name))
+        if (isTeamId(team)) teams.add(team)
+        else if (kind === 'lists') await peer.deleteList(name, options)
+        else await peer.delete(name, null, { ...options, force: true })
+      }
+    }
+  return teams
+}

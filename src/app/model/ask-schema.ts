@@ -1,0 +1,81 @@
+/** Asks a Standard Schema about a value, without waiting. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../dynamo/core/errors.ts'
+
+export interface Issue {
+  readonly path: readonly string[]
+  readonly message: string
+  /** True if the validator says that a function of the app has found it. */
+  readonly isRefinement?: boolean
+  /** All values that an enum allows, if the validator lists them. */
+  readonly allowed?: readonly unknown[] | undefined
+}
+
+export const asynchronousSchema =
+  'schema is asynchronous, and writes are checked without waiting. Make such a check in an action'
+
+/** Throws `ERR_OPTIONS` if the value reaches an asynchronous refinement. */
+export function issuesIn(schema: StandardSchemaV1, value: unknown): readonly Issue[] {
+  const result = schema['~standard'].validate(value)
+  if ('then' in result) {
+    result.then(undefined, () => undefined)
+    throw errorBehindPromise(schema, value)
+  }
+  const issues = Array.from(result.issues ?? [], issueOf)
+  if (result.issues && issues.length === 0)
+    return [{ path: [], message: 'The value does not fit its schema.' }]
+  return [
+    ...issues,
+    ...protoPathsIn(value, new Set()).map(path => ({ path, message: 'Choose another name.' }))
+  ]
+}
+
+/** True if the schema cannot answer at once for `sample`. */
+export function isAsynchronous(schema: StandardSchemaV1, sample: unknown): boolean {
+  try {
+    issuesIn(schema, sample)
+    return false
+  } catch (error) {
+    return isAsynchronyError(error)
+  }
+}
+
+export const isAsynchronyError = (error: unknown): error is StoreError =>
+  error instanceof StoreError && error.details['schema'] === 'asynchronous'
+
+/** Zod also answers with a promise if a refinement throws. Its own call tells the two apart. */
+function errorBehindPromise(schema: StandardSchemaV1, value: unknown): Error {
+  try {
+    if (schema['~standard'].vendor === 'zod')
+      Reflect.apply(Reflect.get(schema, 'safeParse') as () => unknown, schema, [value])
+  } catch (cause) {
+    if (!(cause instanceof Error && cause.message.includes('during synchronous parse')))
+      return new TypeError("One of the schema's refinements has thrown.", { cause })
+  }
+  return new StoreError('ERR_OPTIONS', `The collection's ${asynchronousSchema}.`, {
+    details: { schema: 'asynchronous' }
+  })
+}
+
+/** What Zod, Valibot and ArkType add to the standard's fields. */
+type VendorFields = Partial<Record<'code' | 'kind' | 'values' | 'options', unknown>>
+
+function issueOf(issue: StandardSchemaV1.Issue & VendorFields): Issue {
+  const { path = [], message, code, kind, options, values = options } = issue
+  return {
+    path: Array.from(path, step => String(typeof step === 'object' ? step.key : step)),
+    message,
+    isRefinement: code === 'custom' || code === 'predicate' || kind === 'validation',
+    allowed: Array.isArray(values) && values.length > 0 ? values : undefined
+  }
+}
+
+/** Zod and Valibot skip the key `__proto__`, so a map could have any value under it. */
+function protoPathsIn(value: unknown, seen: Set<unknown>): readonly (readonly string[])[] {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value))
+    return []
+  seen.add(value)
+  return Object.entries(value).flatMap(([name, part]) =>
+    name === '__proto__' ? [[name]] : protoPathsIn(part, seen).map(path => [name, ...path])
+  )
+}

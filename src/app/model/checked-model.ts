@@ -1,0 +1,71 @@
+/** A model as the code uses it, after `defineModel` has checked it. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { CollectionOptions } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Verb } from './access.ts'
+import type { Change, CollectionDeclaration } from './types.ts'
+
+export interface CheckedCollection {
+  readonly name: string
+  readonly scope: 'team' | 'private' | 'public'
+  /** The options of `peer.collection`, without the schema. Shared text has none. */
+  readonly options: CollectionOptions<unknown> | undefined
+  readonly schema: StandardSchemaV1 | undefined
+  readonly strictSchema: boolean
+  readonly encrypted: CollectionDeclaration['encrypted']
+  readonly bytesMax: number
+  readonly dropped: ReadonlySet<string>
+  readonly history:
+    | { readonly keepMs: number; readonly roles: readonly string[] | undefined }
+    | undefined
+  /** By role. Those of a private or public collection are under `undefined`. */
+  readonly limits: ReadonlyMap<string | undefined, Limits>
+}
+
+/** `true` stands for all fields. */
+export type FieldSet = true | ReadonlySet<string>
+
+export interface Limits {
+  /** Has the fields of `edit` too, because an add and an edit that are made offline arrive as one. */
+  readonly add: FieldSet | undefined
+  readonly edit: FieldSet | undefined
+  readonly delete: boolean
+  readonly if: ((change: Change<unknown>) => unknown) | undefined
+}
+
+/** The arguments of `can`. An entry that is given by its id alone has no value. */
+export interface Question {
+  readonly verb: Verb
+  readonly entry: { readonly id: string; readonly value?: unknown } | undefined
+  readonly field: string | undefined
+}
+
+/** What a page knows of its user. */
+export interface PageUser {
+  readonly user: string
+  roleIn(team: string): string | undefined
+  /** `team` is `undefined` for a private or public collection. */
+  can(team: string | undefined, collection: string, question: Question): boolean
+}
+
+/** The collections of a model on one peer. Their objects have a getter for each collection. */
+export interface OpenModel {
+  readonly peer: Peer
+  /** A back end has none, and no limits. */
+  page: PageUser | undefined
+  team(this: void, id: string): object
+  user(this: void, user: string): object
+  readonly everyone: object
+  readonly all: object
+}
+
+/** The calls are here so that the script of an app without a model has none of their code. */
+export interface CheckedModel {
+  readonly collections: ReadonlyMap<string, CheckedCollection>
+  readonly revision: number
+  open(peer: Peer): OpenModel
+  /** The collections that a writer without keys and without limits can open, as a command does. */
+  plainOptions(): ReadonlyMap<string, CollectionOptions<unknown>>
+  /** What the limits of a role say. Its grants are asked elsewhere. */
+  allows(collection: string, user: string, role: string | undefined, question: Question): boolean
+}

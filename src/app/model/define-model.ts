@@ -1,0 +1,261 @@
+/** Checks the declaration of an app's model. */
+import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
+import { valueBytesMax } from '../../dynamo/core/limits.ts'
+import type { CollectionOptions } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { historyOfName } from '../../store/support/history-names.ts'
+import { teamLimits } from './team-limits.ts'
+import { checkedKey, checkedRules, entriesOf, type CheckedRules, type AppRules } from './rules.ts'
+import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
+import { openModel } from './collections.ts'
+import { optionsOf } from './entry-check.ts'
+import { defaultsOf, limitsAllow, limitsOf } from './limits.ts'
+import { asynchronousSchema, isAsynchronous } from './ask-schema.ts'
+import type { CollectionDeclaration, CollectionsOf, Model, ModelDeclaration } from './types.ts'
+
+type Problem = (text: string) => void
+type Rights = ReadonlyMap<string, unknown>
+
+const bytesMaxDefault = 256 * 1024
+const yearMs = 365 * 86_400_000
+const droppedMax = 1000
+/** A team's object has its collections beside these, and `await` looks for a `then`. */
+const takenNames = new Set(
+  'id name role isNew isBeyondLimit can members space invite withdraw setRole remove leave rename delete then'.split(
+    ' '
+  )
+)
+
+/**
+ * Checks an app's collections and roles, and returns the model that the page, the server, tests and
+ * commands share. The server then refuses each write that does not fit. Throws `ERR_OPTIONS`.
+ *
+ * @example const declared = defineModel({ collections: { notes: { of: text() } }, private: { notes: 'write' } })
+ */
+export function defineModel<
+  Values,
+  Kinds,
+  Role extends string = never,
+  Private extends string = never,
+  Public extends string = never
+>(
+  declared: ModelDeclaration<Values, Kinds, Role, Private, Public>
+): Model<CollectionsOf<Values, Kinds>, Role, Private, Public> {
+  const options = ['collections', 'roles', 'private', 'public', 'itemsMax', 'space', 'revision']
+  const reader = new OptionReader('model', declared, options)
+  const problem: Problem = text => reader.problem('ERR_OPTIONS', text)
+  const section = (given: unknown, where: string): Rights =>
+    new Map(entriesOf(given ?? {}, where, problem))
+  const declarations = section(reader.get('collections'), 'collections')
+  const roles = new Map(
+    [...section(reader.get('roles'), 'roles')].map(([role, rights]) => [
+      role,
+      section(rights, `roles.${role}`)
+    ])
+  )
+  const [ofUser, ofAll] = ['private', 'public'].map(name => section(reader.get(name), name)) as [
+    Rights,
+    Rights
+  ]
+  if (declarations.size === 0 || declarations.size > teamLimits.collections)
+    problem(`collections must have 1..${teamLimits.collections} collections`)
+  for (const name of new Set([...roles.values(), ofUser, ofAll].flatMap(each => [...each.keys()])))
+    if (!declarations.has(name) && name !== 'members') {
+      const meant = didYouMean(name, [...declarations.keys()])
+      problem(`${name} is not among the collections${meant ? `; did you mean ${meant}?` : ''}`)
+    }
+  const collections = new Map(
+    [...declarations].map(([name, declaration]): [string, CheckedCollection] => {
+      const scope = ofUser.has(name) ? 'private' : ofAll.has(name) ? 'public' : 'team'
+      if (name === 'members' || (scope === 'team' && takenNames.has(name)))
+        problem(`a collection cannot be named ${name}, because a team has a ${name} of its own`)
+      const collection = { name, scope, ...kindOf(name, declaration) } as const
+      const readers = collection.history?.roles
+      if (
+        readers &&
+        (scope !== 'team' || readers.some(role => roles.get(role)?.has(name) !== true))
+      )
+        problem(`history.roles of ${name} must name roles in a team that may read ${name}`)
+      const rights =
+        scope === 'team' ? [...roles] : [[undefined, scope === 'private' ? ofUser : ofAll] as const]
+      const limits = rights.flatMap(([role, all]) => {
+        const where = `${role === undefined ? scope : `roles.${role}`}.${name}`
+        const given = all.get(name)
+        return isLimits(given) ? [[role, limitsOf(given, where, collection)] as const] : []
+      })
+      return [name, { ...collection, limits: new Map(limits) }]
+    })
+  )
+  const revision = reader.integer('revision', 1, 1, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+
+  // A limited role needs the grant to write. The servers' check then holds it to its limits.
+  const granted = (rights: Rights): object =>
+    Object.fromEntries(
+      [...rights].map(([name, right]) => [name, isLimits(right) ? 'write' : right])
+    )
+  const rules = checkedRules({
+    roles: Object.fromEntries([...roles].map(([role, rights]) => [role, granted(rights)])),
+    private: granted(ofUser),
+    public: granted(ofAll),
+    itemsMax: declared.itemsMax,
+    space: declared.space
+  } as AppRules)
+  const ofTeams = [...collections.values()].filter(({ scope }) => scope === 'team')
+  const withHistories = (accesses: CheckedRules['public'], role = ''): CheckedRules['public'] => {
+    const all = new Map(accesses)
+    for (const { name, history } of collections.values())
+      if (history && accesses.has(name) && history.roles?.includes(role) !== false)
+        all.set(historyOfName(name), 'read')
+    return all
+  }
+  const value: CheckedRules = {
+    ...rules,
+    roles: new Map([...rules.roles].map(([role, all]) => [role, withHistories(all, role)])),
+    private: withHistories(rules.private),
+    public: withHistories(rules.public),
+    // A deleted team also loses the collections that only the back end uses.
+    teamCollections: new Set(
+      ofTeams.flatMap(({ name, history }) => (history ? [name, historyOfName(name)] : name))
+    ),
+    model: modelOf(collections, revision)
+  }
+  const model = { roles: {}, private: {}, public: {}, ...declared }
+  return Object.freeze(Object.defineProperty(model, checkedKey, { value })) as never
+}
+
+const isLimits = (right: unknown): right is object => typeof right === 'object' && right !== null
+
+function modelOf(collections: CheckedModel['collections'], revision: number): CheckedModel {
+  const opened = new WeakMap<Peer, OpenModel>()
+  return {
+    collections,
+    revision,
+    open: peer => {
+      const open = opened.get(peer) ?? openModel(collections, peer)
+      opened.set(peer, open)
+      return open
+    },
+    plainOptions: () =>
+      new Map(
+        [...collections].flatMap(([name, collection]) => {
+          const options = collection.encrypted ? undefined : optionsOf(collection)
+          return options === undefined ? [] : [[name, options]]
+        })
+      ),
+    allows: (collection, user, role, question) => {
+      const limits = collections.get(collection)?.limits.get(role)
+      return limits === undefined || limitsAllow(limits, { user, role }, question)
+    }
+  }
+}
+
+function kindOf(
+  name: string,
+  given: unknown
+): Pick<
+  CheckedCollection,
+  'options' | 'schema' | 'strictSchema' | 'encrypted' | 'bytesMax' | 'dropped' | 'history'
+> {
+  const ofValues = ['of', 'version', 'upgrade', 'codec', 'merge']
+  const all = [
+    ...ofValues,
+    'schema',
+    'strictSchema',
+    'bytesMax',
+    'dropped',
+    'encrypted',
+    'sharedText',
+    'history'
+  ]
+  const reader = new OptionReader(`model.collections.${name}`, given ?? null, all)
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  const has = (...names: readonly string[]): boolean =>
+    names.some(one => reader.names.includes(one))
+  const isFunction = (option: string): boolean => typeof reader.get(option) === 'function'
+  const { schema, encrypted, merge, of, codec } = given as CollectionDeclaration
+  const isText = reader.boolean('sharedText', false)
+  if (isText)
+    need(
+      !has(...ofValues, 'schema', 'encrypted'),
+      'sharedText takes only bytesMax, because the server cannot read shared text'
+    )
+  else if ('inner' in Object(of ?? codec))
+    need(
+      false,
+      'a model has no keys, so write { of: type, encrypted }, and give the keys in the page'
+    )
+  else if (has('of')) {
+    need(
+      reader.parts('of', ['read', 'write']) !== undefined,
+      'of must be a data type, e.g. record({ title: text() })'
+    )
+    need(!has('codec', 'merge'), 'a data type (of) takes no codec and no merge')
+    need(
+      !has('upgrade') || (isFunction('upgrade') && has('version')),
+      'upgrade must be a function, and needs a version'
+    )
+    reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
+  } else {
+    const hasMerge = isFunction('merge') || merge === 'last-write-wins'
+    need(
+      hasMerge && reader.parts('codec', ['encode', 'decode']) !== undefined,
+      'give a data type, as in { of: text() }, or a codec and a merge, or sharedText: true'
+    )
+    need(!has('version', 'upgrade'), 'version and upgrade need a data type (of)')
+  }
+  const strictSchema = strictnessIn(reader)
+  need(
+    !has('encrypted') || isFunction('encrypted'),
+    "encrypted must be the function of that name, from 'dynamesh'"
+  )
+  need(
+    !has('encrypted') || !has('schema'),
+    'the server cannot read an encrypted entry, so it can check no schema'
+  )
+  const bytesMax = reader.integer(
+    'bytesMax',
+    isText ? valueBytesMax : bytesMaxDefault,
+    1,
+    valueBytesMax
+  )
+  const dropped = new Set(reader.texts('dropped', [], droppedMax))
+  need(dropped.size === 0 || has('of'), 'dropped needs a data type (of)')
+  const history = historyIn(name, reader.get('history') ?? false)
+  need(
+    !history || !(isText || has('encrypted')),
+    'the server cannot read it, so it can keep no history'
+  )
+  reader.finish()
+  need(!schema || !isAsynchronous(schema, of && defaultsOf(of)), asynchronousSchema)
+  reader.finish()
+  const named = ofValues.filter(option => has(option)).map(option => [option, reader.get(option)])
+  const options = isText ? undefined : (Object.fromEntries(named) as CollectionOptions<unknown>)
+  return { options, schema, strictSchema, encrypted, bytesMax, dropped, history }
+}
+
+function strictnessIn(reader: OptionReader): boolean {
+  const isStrict = reader.boolean('strictSchema', false)
+  if (
+    (isStrict || reader.names.includes('schema')) &&
+    !('~standard' in Object(reader.get('schema')))
+  )
+    reader.problem('ERR_OPTIONS', 'schema must be a Standard Schema')
+  return isStrict
+}
+
+function historyIn(name: string, given: unknown): CheckedCollection['history'] {
+  if (given === false) return undefined
+  const where = `model.collections.${name}.history`
+  const reader = new OptionReader(where, given === true ? {} : given, ['roles', 'keepMs'])
+  const roles =
+    reader.get('roles') === undefined ? undefined : reader.texts('roles', [], droppedMax)
+  const keepMs =
+    reader.get('keepMs') === Infinity
+      ? Infinity
+      : reader.integer('keepMs', yearMs, 60_000, 100 * yearMs)
+  reader.finish()
+  return { roles, keepMs }
+}

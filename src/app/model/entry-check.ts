@@ -1,0 +1,113 @@
+/** The options with which a model's collection is opened. They check a write at its call. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
+import type { CollectionOptions, EntryWrite } from '../../store/api/collections.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { writeStep } from '../../store/support/write-step.ts'
+import { teamOfName } from './ids.ts'
+import type { CheckedCollection, Limits, PageUser } from './checked-model.ts'
+import { breachOf, judgedWrite, misfitOf, type JudgedWrite } from './judge.ts'
+import { objectionOf, type Who } from './limits.ts'
+import { Steps, type StepEdit } from './steps.ts'
+import { isAsynchronyError } from './ask-schema.ts'
+
+/** The user of a page, on her device. A back end and a command have none, and so no limits. */
+type Writer = () => (PageUser & { readonly peerId: string }) | undefined
+
+export function optionsOf(
+  collection: CheckedCollection,
+  writer?: Writer
+): CollectionOptions<unknown> | undefined {
+  const { name, options, schema } = collection
+  const rejection = (reason: string, cause?: unknown): StoreError =>
+    new StoreError('ERR_REJECTED', `Nothing was written to ${name}. ${reason}`, {
+      details: { reason },
+      cause
+    })
+  const steps = new Steps()
+  const check = (write: EntryWrite): typeof writeStep | undefined => {
+    let verdict: Verdict
+    try {
+      verdict = verdictOn(collection, write, writer?.(), steps)
+    } catch (cause) {
+      throw rejection(
+        isAsynchronyError(cause) ? cause.message : 'The rule for this change has failed.',
+        cause
+      )
+    }
+    if (typeof verdict === 'string') throw rejection(verdict)
+    return verdict
+  }
+  // An entry of a data type is shown although it breaks the schema, so that a user can mend it. A
+  // codec has nothing but the schema to say what its values are.
+  return options && { ...options, ...(options.of === undefined && { schema }), check }
+}
+
+/** The reason against a write, or the mark of an allowed one that begins a step. */
+type Verdict = string | typeof writeStep | undefined
+
+function verdictOn(
+  collection: CheckedCollection,
+  { list, id, siblings, value, expiresAt }: EntryWrite,
+  page: ReturnType<Writer>,
+  steps: Steps
+): Verdict {
+  const written = unsent(value)
+  const write = judgedWrite({
+    before: siblings ?? [],
+    after: [written],
+    written,
+    collection,
+    id,
+    peerId: page?.peerId ?? '',
+    setsExpiry: (expiresAt ?? Infinity) < (keptExpiryMs(siblings ?? []) || Infinity)
+  })
+  const misfit = misfitOf(write)
+  if (misfit !== undefined) return misfit
+  // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
+  if (page === undefined) return hasCondition(collection) ? writeStep : undefined
+  const role = collection.scope === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
+  const [limits, who] = [collection.limits.get(role), { user: page.user, role }]
+  if (limits === undefined) return undefined
+  // A put of a codec names what it replaces by a context, so only the server can tell an edit.
+  const breach =
+    siblings === undefined && value !== undefined ? undefined : breachOf(write, limits, who)
+  if (breach !== undefined || limits.if === undefined) return breach
+  const known = siblings && { before: write.effect?.before() }
+  const edit = { ...stepEditOf(write, limits, who), known }
+  return steps.begins(JSON.stringify([list, id]), edit) ? writeStep : undefined
+}
+
+function stepEditOf(
+  { id, effect, written }: JudgedWrite,
+  limits: Limits,
+  who: Who
+): Omit<StepEdit, 'known'> {
+  const after = effect?.after()
+  const isAllowedFrom = (before: unknown): boolean => {
+    try {
+      return (before ?? after) === undefined || !objectionOf(limits, { ...who, id, before, after })
+    } catch {
+      // The user has not asked for this change, so its failure refuses nothing.
+      return false
+    }
+  }
+  return { after, bytes: written.value?.length ?? 0, isAllowedFrom }
+}
+
+function hasCondition({ limits }: CheckedCollection): boolean {
+  return [...limits.values()].some(each => each.if !== undefined)
+}
+
+function unsent(value: Uint8Array | undefined): SiblingInfo {
+  const unknown = { text: undefined, writer: undefined, expiresAt: undefined }
+  return {
+    ...unknown,
+    value,
+    writerReplica: '',
+    wallTimeMs: 0,
+    hybridTime: 0,
+    requestId: '',
+    dot: ''
+  }
+}

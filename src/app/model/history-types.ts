@@ -1,0 +1,63 @@
+/** The public types of an entry's history. */
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Via } from '../../store/support/write-author.ts'
+
+/** The option `history` of a collection in a model. */
+export interface HistoryOptions {
+  /** The roles in a team that may read it. @default all who may read the collection */
+  readonly roles?: readonly string[] | undefined
+  /** How long a line is kept, in milliseconds, or `Infinity`. @default 365 days */
+  readonly keepMs?: number | undefined
+}
+
+/** Who has made a change, and when. */
+export interface ChangeOrigin {
+  /**
+   * The user that your `login` has named. For an action, a hook or a job it is the user who has
+   * caused that. A command and other code of the back end have none.
+   */
+  readonly user: string | undefined
+  /**
+   * Stands in place of `user` after a restore, if this user's device has brought back a value that
+   * may have the lost edits of others too.
+   */
+  readonly sentBy?: string | undefined
+  /** How the change has reached the server. */
+  readonly via: Via
+  /** The name of the action or the job, or the collection whose hook has written. */
+  readonly name: string | undefined
+  /** When the server has taken it, by the server's clock, in milliseconds since 1970. */
+  readonly at: number
+}
+
+/** One change of an entry, or one burst of typing. */
+export interface HistoryLine<Value = unknown> extends ChangeOrigin {
+  /** Unique among the lines. It stays the same while a burst goes on. */
+  readonly id: string
+  /** What has happened to the entry. */
+  readonly type: 'added' | 'edited' | 'deleted'
+  /** The fields that have changed. It is empty for a value without fields, such as a text. */
+  readonly fields: readonly string[]
+  /** Those fields as they were, or the whole value if it has none. A new entry has `undefined`. */
+  readonly before: Partial<Value> | undefined
+  /** The same after the change. A deleted entry has `undefined`. */
+  readonly after: Partial<Value> | undefined
+  /** True if both are left out, because they are too large or no JSON, or there is no space. */
+  readonly lacksValues?: true
+}
+
+/** Options for reading a history. */
+export interface ReadHistoryOptions {
+  /** How many of the newest lines are read. @default 100 */
+  readonly limit?: number | undefined
+}
+
+/** The history of an entry, as a page knows it. */
+export interface HistoryState<Value = unknown> {
+  /** The newest line comes first. */
+  readonly lines: readonly HistoryLine<Value>[]
+  /** False until the first read. */
+  readonly isKnown: boolean
+  /** `ERR_FORBIDDEN` if the user may not read it, or the collection keeps none. */
+  readonly error: StoreError | undefined
+}

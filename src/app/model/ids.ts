@@ -1,0 +1,91 @@
+/** The ids of own entries and of teams, and the names of groups. */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { endingOf, userOfId } from '../../store/support/own-id.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { kindOf, utf8 } from '../../store/support/text.ts'
+import { userInKey } from '../../store/support/user-name.ts'
+
+const hashDigits = 19
+/** Stored lists are named by this bound. It left room for a collection in a group of 80 bytes. */
+const userGroupLengthMax = 47
+const foundedId = /^([\da-z]{19})([\da-z]{1,7}):[\da-z]{8}$/
+const chosenId = /^\w[\w-]{0,35}$/
+
+let lastMs = 0
+
+/**
+ * Returns the id of a new entry whose author is `user`. These ids sort by the time of their making.
+ * With a `name`, the id is the same at each call, as for a user's one vote or profile.
+ *
+ * @example await items.put(ownId('ada'), { title: 'Tea', done: false })
+ */
+export function ownId(user: string, name?: string): string {
+  if (name === undefined) {
+    lastMs = Math.max(Math.floor(realSurroundings.wallMs()), lastMs + 1)
+    return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${endingOf(user)}`
+  }
+  if (typeof name === 'string') return name + endingOf(user)
+  throw new StoreError('ERR_OPTIONS', `The name of an own id must be a text, got ${kindOf(name)}.`)
+}
+
+/**
+ * Returns the user that an id of `ownId` names, and `undefined` for any other id. Only that user has
+ * written the entry, apart from back ends and roles that may write all entries.
+ *
+ * @example console.log(authorOf(ownId('ada')) === 'ada')
+ */
+export function authorOf(id: string): string | undefined {
+  return typeof id === 'string' ? userOfId(id) : undefined
+}
+
+/**
+ * Returns the name of a user's group in a private collection. A user's name may have any characters,
+ * and this name has none at which a grant ends.
+ *
+ * @example const drafts = items.in(userGroup('ada@example.com'))
+ */
+export function userGroup(user: string): string {
+  const escaped = userInKey(user)
+  return escaped.length <= userGroupLengthMax ? escaped : `=${hashOf(user)}`
+}
+
+/** 96 bits, so that nobody can choose a name with the hash of another's. */
+export function hashOf(text: string): string {
+  return digitsOf(sha256(utf8(text)).subarray(0, 12)).padStart(hashDigits, '0')
+}
+
+/** A team that a page founds has the id `FOUNDER` `GENERATION` `:` `RANDOM`. */
+export function newTeamId(founder: string, generation: number): string {
+  return `${generationPrefix(founder, generation)}${randomDigits()}`
+}
+
+export function generationPrefix(founder: string, generation: number): string {
+  return `${hashOf(founder)}${generation.toString(36)}:`
+}
+
+/** The generation in which `user` has founded this team, if she has. */
+export function generationOf(team: string, user: string): number | undefined {
+  const [, founder, generation = ''] = foundedId.exec(team) ?? []
+  return founder === hashOf(user) ? Number.parseInt(generation, 36) : undefined
+}
+
+/** The id of a team that a back end founds has no colon, so no generation covers it. */
+export const isChosenId = (id: unknown): id is string => typeof id === 'string' && chosenId.test(id)
+
+export const isTeamId = (id: unknown): id is string =>
+  isChosenId(id) || (typeof id === 'string' && foundedId.test(id))
+
+/** The name of the list `collection(name).in(team)`. */
+export const listOf = (name: string, team: string): string => `${name}:${team.replace(':', '\\:')}`
+
+/** The team whose group a list or a group of files is in, if its collection is one of teams. */
+export const teamOfName = (name: string): string | undefined =>
+  /^[^:/]+:(\w[\w-]*(?:\\:[\da-z]{8})?)(?:[:/]|$)/.exec(name)?.[1]?.replace('\\', '')
+
+export function randomDigits(): string {
+  return digitsOf(realSurroundings.randomBytes(8)).padStart(8, '0').slice(-8)
+}
+
+const digitsOf = (bytes: Uint8Array): string => BigInt(`0x${toHex(bytes)}`).toString(36)

@@ -1,0 +1,20 @@
+/** Tells the operator of entries that break their schema, since not every rule can hold for them. */
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { textOf } from '../../store/support/text.ts'
+import type { CheckedCollection } from './checked-model.ts'
+
+const warnEveryMs = 3_600_000
+const warnedAtMs = new WeakMap<CheckedCollection, number>()
+
+/** It leaves out the schema's message, which may quote a user's data. */
+export function warnOfInvalidEntry(collection: CheckedCollection, key: Uint8Array): void {
+  if (performance.now() - (warnedAtMs.get(collection) ?? -Infinity) < warnEveryMs) return
+  warnedAtMs.set(collection, performance.now())
+  const entry = JSON.stringify(partsOf(key)?.map(part => textOf(part)))
+  // oxlint-disable-next-line no-console -- Nothing has failed, so this is not for `onError`.
+  console.warn(
+    `dynamesh: the entry ${entry} is being edited, and breaks its schema already. Rules across its ` +
+      `fields may not hold. Mend such entries, or give the collection ${collection.name} ` +
+      'strictSchema: true.'
+  )
+}

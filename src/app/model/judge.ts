@@ -1,0 +1,163 @@
+/**
+ * Whether a write fits its collection and its writer's role. A page asks at the call, and the
+ * server asks again. Each function gives a reason for the user, or `undefined` if the write may go.
+ * They throw what the app's own functions throw.
+ */
+import type { DataType } from '../../store/api/data-types.ts'
+import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'
+import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
+import { defaultsOf, hasField, objectionOf, type Who } from './limits.ts'
+import { newIssueOf } from './schema-issues.ts'
+
+export interface JudgedWrite extends EntryChange {
+  readonly collection: CheckedCollection
+  readonly id: string
+  readonly peerId: string
+  /** True if the entry would expire, and earlier than it did. */
+  readonly setsExpiry: boolean
+  /** `undefined` where the bytes say nothing: for encrypted entries and shared text. */
+  readonly effect: WriteEffect | undefined
+}
+
+export function judgedWrite(write: Omit<JudgedWrite, 'effect'>): JudgedWrite {
+  const { options, encrypted } = write.collection
+  return { ...write, effect: options && !encrypted ? effectOf(options, write) : undefined }
+}
+
+const named = (path: readonly string[]): string =>
+  path.length === 0 ? 'The value' : `The field ${path.join('.').slice(0, 80)}`
+
+/** Why only a later model can judge the write. A page of the next deploy may have made it. */
+export function noveltyOf({ collection, written, effect }: JudgedWrite): string | undefined {
+  if (written.value === undefined || effect?.isReadable() !== true) return undefined
+  const version = collection.options?.version ?? 1
+  if (effect.version() > version)
+    return `The entry has version ${effect.version()}, and the server's model has ${version}.`
+  // In an earlier version, a field may have had another type.
+  if (effect.version() < version) return undefined
+  const unknown = effect
+    .misfits()
+    .find(({ isUnknown, path }) => isUnknown && !collection.dropped.has(path.at(-1) ?? ''))
+  return unknown && `${named(unknown.path)} is not in the server's model.`
+}
+
+/** An entry that is malformed already may stay so in the fields that a write leaves alone. */
+export function misfitOf(
+  { collection, before, written, effect }: JudgedWrite,
+  onOldIssue?: () => void
+): string | undefined {
+  const { bytesMax } = collection
+  // A delete of some siblings shows what those have hidden in the others.
+  if (written.value === undefined)
+    return leavesOtherValue(effect) ? issueOf(collection, effect) : undefined
+  if (effect?.isReadable() === false) return 'The value is not of the type of its collection.'
+  const bytes = effect?.bytesBeyond(bytesMax) ?? written.value.length
+  // An entry that is too large already may stay so.
+  const mayStay = (): boolean =>
+    (effect?.bytesBefore() ?? Infinity) > bytesMax &&
+    before.some(({ value }) => (value?.length ?? 0) >= bytes)
+  if (bytes > bytesMax && !mayStay())
+    return `The entry would have ${bytes} bytes, and may have ${bytesMax}.`
+  if (effect === undefined) return undefined
+  const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)
+  if (misfit !== undefined) return `${named(misfit.path)} does not fit its type.`
+  return issueOf(collection, effect, onOldIssue)
+}
+
+const leavesOtherValue = (effect: WriteEffect | undefined): effect is WriteEffect =>
+  effect?.after() !== undefined && !isSameData(effect.before(), effect.after())
+
+function issueOf(
+  collection: CheckedCollection,
+  effect: WriteEffect,
+  onOldIssue?: () => void
+): string | undefined {
+  const issue = newIssueOf(collection, effect, onOldIssue)
+  return (
+    issue && (issue.path.length === 0 ? issue.message : `${named(issue.path)}: ${issue.message}`)
+  )
+}
+
+/** Ben edits a job offline, and meanwhile Ada deletes it. To him, his write is no add. */
+const againstAnyAdd = ({ before }: JudgedWrite): string =>
+  before.length === 0
+    ? 'You may not add an entry here.'
+    : 'This entry has been deleted, and you may not add it again.'
+
+/** The first field beyond `fields` in which `after` differs from the entry, or from `defaults`. */
+function closedChangeOf(
+  effect: WriteEffect | undefined,
+  fields: FieldSet,
+  defaults?: unknown
+): string | undefined {
+  if (fields === true || effect === undefined) return undefined
+  const [before, after] = [defaults ?? effect.before(), effect.after()]
+  const closed = Object.keys(after as object).filter(name => !fields.has(name))
+  const changed = closed.filter(name => differsIn(name, before, after))
+  const is = changed.length === 0 ? undefined : effect.original('after')
+  // Ben's old tab sets the status, and `upgrade` fills a closed field from it. That is the app's
+  // change, if he has left the closed fields of the original alone.
+  const was =
+    is && (defaults ? { ...is, value: defaults, upgraded: defaults } : effect.original('before'))
+  if (is === undefined || was?.version !== is.version) return changed[0]
+  if (closed.some(name => differsIn(name, was.value, is.value))) return changed[0]
+  return changed.find(
+    name => differsIn(name, was.upgraded, before) || differsIn(name, is.upgraded, after)
+  )
+}
+
+/** Ask {@link misfitOf} first, since this needs a value that can be read. */
+export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
+  const { collection, id, written, effect } = write
+  const type = collection.options?.of as DataType<unknown> | undefined
+  const exists = write.before.some(({ value }) => value !== undefined)
+  const isUnreadable = exists && effect !== undefined && effect.before() === undefined
+  const before = isUnreadable ? type && defaultsOf(type) : effect?.before()
+  const ask = (from: unknown, to: unknown): string | undefined =>
+    objectionOf(limits, { ...who, id, before: from, after: to })
+  const againstDelete = (value: unknown): string | undefined =>
+    limits.delete ? ask(value, undefined) : 'You may not delete this entry.'
+  const after = effect?.after()
+  const againstTombstone = (): string | undefined => {
+    if (isUnreadable && limits.edit !== undefined && !limits.delete) return ask(before, before)
+    // Somebody else has deleted the entry, or its device has added and deleted it offline.
+    if (limits.delete && !exists) return undefined
+    // Ben could hide a value in a sibling, and then delete the other siblings.
+    const isEdit = limits.edit !== undefined && leavesOtherValue(effect)
+    const isBeyondRole = isEdit && (closedChangeOf(effect, limits.edit) ?? ask(before, after))
+    return againstDelete(before) ?? (isBeyondRole ? 'This entry has changed meanwhile.' : undefined)
+  }
+  if (written.value === undefined) return againstTombstone()
+  if (write.setsExpiry && againstDelete(after) !== undefined)
+    return 'You may not let this entry expire.'
+  const againstAdd = (): string | undefined => {
+    if (limits.add === undefined) return againstAnyAdd(write)
+    const field = closedChangeOf(effect, limits.add, type && defaultsOf(type))
+    return field === undefined ? ask(undefined, after) : `You may not set the field ${field}.`
+  }
+  if (!exists) return againstAdd()
+  const againstEdit = (): string | undefined => {
+    const { edit } = limits
+    if (edit === undefined) return 'You may not change this entry.'
+    // A dropped field is closed to nobody, because no new page reads it.
+    const isClosed = (name: string): boolean =>
+      !hasField(edit, name) &&
+      !(collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name))
+    const field =
+      closedChangeOf(effect, edit, isUnreadable ? before : undefined) ??
+      (edit === true ? undefined : effect?.statedFields(write.peerId).find(isClosed))
+    if (field !== undefined) return `You may not change the field ${field}.`
+    if (effect?.speaksForOthers(write.peerId) === true)
+      return 'Your change builds on edits of others that the server does not have.'
+    return ask(before, after)
+  }
+  const objection = againstEdit()
+  // Offline, Ben deletes an entry and undoes that. A page of 0.5.0 sends both steps as one write.
+  const isPutBack = (): boolean =>
+    effect !== undefined &&
+    isSameData(before, after) &&
+    (againstDelete(before) ?? againstAdd()) === undefined
+  return objection === undefined || isPutBack() ? undefined : objection
+}

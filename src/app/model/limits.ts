@@ -1,0 +1,95 @@
+/** The limits of a role in one collection: their declaration, and what they allow. */
+import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
+import type { DataType } from '../../store/api/data-types.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import type { CheckedCollection, FieldSet, Limits, Question } from './checked-model.ts'
+import type { Change } from './types.ts'
+
+export interface Who {
+  readonly user: string
+  readonly role: string | undefined
+}
+
+/** Throws `ERR_OPTIONS`. */
+export function limitsOf(
+  given: object,
+  where: string,
+  { options, encrypted }: Pick<CheckedCollection, 'options' | 'encrypted'>
+): Limits {
+  const reader = new OptionReader(`model.${where}`, given, ['add', 'edit', 'delete', 'if'])
+  const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
+  const type = options?.of as DataType<unknown> | undefined
+  const known = type?.fallbackOf === undefined ? undefined : Object.keys(defaultsOf(type) as object)
+  const fieldsOf = (verb: string): FieldSet | undefined => {
+    if (!Array.isArray(reader.get(verb))) return reader.boolean(verb, false) || undefined
+    const fields = reader.texts(verb, [], Number.MAX_SAFE_INTEGER)
+    if (encrypted !== undefined)
+      problem(
+        `the server cannot read the fields of an encrypted entry, so ${verb} can only be true`
+      )
+    else if (known === undefined) problem(`only a record has fields, so ${verb} can only be true`)
+    else if (fields.length === 0) problem(`${verb} names no field, so leave it out`)
+    for (const field of fields.filter(each => known?.includes(each) === false)) {
+      const meant = didYouMean(field, known ?? [])
+      problem(`${verb} names ${field}, which is no field${meant ? `; did you mean ${meant}?` : ''}`)
+    }
+    return new Set(fields)
+  }
+  const [add, edit, mayDelete] = [
+    fieldsOf('add'),
+    fieldsOf('edit'),
+    reader.boolean('delete', false)
+  ]
+  const condition = reader.get('if') as Limits['if']
+  if (options === undefined)
+    problem("the server cannot read shared text, so give the role 'read', 'own' or 'write'")
+  if (condition !== undefined && typeof condition !== 'function') problem('if must be a function')
+  if (condition !== undefined && encrypted !== undefined)
+    problem('the server cannot read an encrypted entry, so it can ask no if')
+  if (add === undefined && edit === undefined && !mayDelete)
+    problem("it allows no write. Name add, edit or delete, or give the role 'read'")
+  reader.finish()
+  const ofBoth = add === true || edit === true || new Set([...(add ?? []), ...(edit ?? [])])
+  return { add: add && ofBoth, edit, delete: mayDelete, if: condition }
+}
+
+/** The value of an entry in which nothing is set. */
+export const defaultsOf = (type: DataType<unknown>): unknown =>
+  type.read({ values: [], children: new Map() })
+
+export const hasField = (fields: FieldSet, field: string): boolean =>
+  fields === true || fields.has(field)
+
+/** The answer of `can`. It asks `if` about an edit that changes nothing. */
+export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Question): boolean {
+  if (verb === 'read') return true
+  const fields = verb === 'delete' ? limits.delete || undefined : limits[verb]
+  if (fields === undefined || (field !== undefined && !hasField(fields, field))) return false
+  if (limits.if === undefined) return true
+  if (entry?.value === undefined) return verb === 'add'
+  const { id, value } = entry
+  const [before, after] = [
+    verb === 'add' ? undefined : value,
+    verb === 'delete' ? undefined : value
+  ]
+  try {
+    return objectionOf(limits, { ...who, id, before, after }) === undefined
+  } catch {
+    // The write would be refused, and its error has the cause. One entry must not stop a render.
+    return false
+  }
+}
+
+/** The reason that `if` gives, or `undefined` if it allows the change. Throws what `if` throws. */
+export function objectionOf(limits: Limits, change: Change<unknown>): string | undefined {
+  const answer = limits.if === undefined || limits.if(change)
+  if (answer === true) return undefined
+  if (answer instanceof Promise) {
+    answer.catch(() => undefined)
+    throw new TypeError('The function if of a role must not be async.')
+  }
+  if (typeof answer === 'string' && answer !== '') return answer
+  const verb =
+    change.after === undefined ? 'delete' : change.before === undefined ? 'add' : 'change'
+  return `You may not ${verb} this entry.`
+}

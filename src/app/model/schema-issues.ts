@@ -1,0 +1,168 @@
+/**
+ * What the schema of a collection finds wrong with a write, and did not find before it. An entry may
+ * be older than its schema, and its users must still be able to work on its valid parts.
+ */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import type { DataType } from '../../store/api/data-types.ts'
+import type { WriteEffect } from '../../store/api/write-effect.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import type { CheckedCollection } from './checked-model.ts'
+import { issuesIn, type Issue } from './ask-schema.ts'
+
+type Path = Issue['path']
+
+interface Rules {
+  readonly schema: StandardSchemaV1
+  readonly type: DataType<unknown> | undefined
+}
+
+interface Validated {
+  readonly value: unknown
+  readonly issues: readonly Issue[]
+}
+
+/** Each trial validates the whole entry, so one write gets only so many of a kind. */
+const trialsMax = 64
+
+/**
+ * Of two bad quantities in a map, a user may mend one and leave the other as it is. `onOldIssue` is
+ * called if the entry stays invalid in that way.
+ */
+export function newIssueOf(
+  { schema, strictSchema, options }: CheckedCollection,
+  effect: WriteEffect,
+  onOldIssue?: () => void
+): Issue | undefined {
+  if (schema === undefined) return undefined
+  const rules = { schema, type: options?.of as Rules['type'] }
+  for (const value of effect.valuesToFit()) {
+    const after = validated(rules, value)
+    if (after.issues.length === 0) continue
+    if (strictSchema || effect.before() === undefined) return after.issues[0]
+    const before = validated(rules, effect.before())
+    const issue = addedIssue(rules, before, after) ?? maskedIssue(rules, before, after)
+    if (issue !== undefined) return issue
+    onOldIssue?.()
+  }
+  return undefined
+}
+
+function addedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
+  const untouched = untouchedPlaces(before, after)
+  return after.issues
+    .filter(issue => !untouched.has(placeOf(issue)))
+    .find((issue, at) => at >= trialsMax || !isOldRefinement(rules, issue, before, after))
+}
+
+/**
+ * The places of the bad parts that were there before. An element of an array is known by its value,
+ * since an insert shifts its index. Each old part excuses one part, so a bad one cannot be copied.
+ */
+function untouchedPlaces(before: Validated, after: Validated): ReadonlySet<string> {
+  const onePerPlace = ({ issues }: Validated): Iterable<Issue> =>
+    new Map(issues.map(issue => [placeOf(issue), issue])).values()
+  const oldParts = new Map<string, unknown[]>()
+  for (const { path } of onePerPlace(before)) {
+    const pattern = patternOf(path, before.value)
+    const parts = oldParts.get(pattern) ?? []
+    parts.push(partAt(path, before.value))
+    oldParts.set(pattern, parts)
+  }
+  const places = new Set<string>()
+  for (const issue of onePerPlace(after)) {
+    const parts = oldParts.get(patternOf(issue.path, after.value)) ?? []
+    const part = partAt(issue.path, after.value)
+    const at = parts.findIndex(old => isSameData(old, part))
+    if (at < 0) continue
+    parts.splice(at, 1)
+    places.add(placeOf(issue))
+  }
+  return places
+}
+
+/**
+ * True for a rule across the fields of a record that was broken already, as by a booking that ends
+ * before it starts. Its issue names no field. But if another value of a changed field would satisfy
+ * the rule, that proves that the write has touched the bad part without mending it.
+ */
+function isOldRefinement(rules: Rules, issue: Issue, before: Validated, after: Validated): boolean {
+  const { path, message, isRefinement } = issue
+  const type = path.reduce((outer, step) => outer?.typeOf?.(step), rules.type)
+  const countIn = ({ issues }: Validated): number =>
+    issues.filter(each => each.message === message && isSameData(each.path, path)).length
+  if (!isRefinement || type?.fallbackOf === undefined || countIn(after) > countIn(before))
+    return false
+  const places = new Set(after.issues.map(placeOf))
+  const isMendedBy = (field: string, part: unknown): boolean => {
+    const trial = tried(rules, withPart([...path, field], after.value, part))
+    // With a new issue, the validator may merely have skipped the rule.
+    return (
+      trial !== undefined &&
+      countIn(trial) < countIn(after) &&
+      trial.issues.every(each => places.has(placeOf(each)))
+    )
+  }
+  return Object.entries(Object(partAt(path, after.value)) as object).every(
+    ([field, part]) =>
+      isSameData(part, partAt([...path, field], before.value)) ||
+      ![type.fallbackOf?.(field), ...extremesOf(part)].some(other => isMendedBy(field, other))
+  )
+}
+
+function extremesOf(part: unknown): readonly unknown[] {
+  if (typeof part === 'number') return [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]
+  return typeof part === 'string' ? ['', '\uffff'] : []
+}
+
+/**
+ * A validator skips the refinements of an object while one of its fields is outside its enum. So the
+ * write is judged with each allowed value in that field, and refused only if it adds an issue with
+ * all of them. A single stand-in, such as the field's default, could refuse allowed work.
+ */
+function maskedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
+  let pairs = [[before.value, after.value]]
+  for (const { path, allowed } of after.issues) {
+    if (!allowed || !isSameData(partAt(path, before.value), partAt(path, after.value))) continue
+    if (pairs.length * allowed.length > trialsMax) break
+    pairs = pairs.flatMap(pair => allowed.map(part => pair.map(each => withPart(path, each, part))))
+  }
+  let issue: Issue | undefined
+  for (const pair of pairs) {
+    if (pair[1] === after.value) return undefined
+    const [was, is] = pair.map(value => tried(rules, value))
+    issue = was && is && addedIssue(rules, was, is)
+    if (issue === undefined) return undefined
+  }
+  return issue
+}
+
+const validated = ({ schema }: Rules, value: unknown): Validated => ({
+  value,
+  issues: issuesIn(schema, value)
+})
+
+/** Nobody has written this value, so a refinement that throws for it counts against nobody. */
+function tried(rules: Rules, value: unknown): Validated | undefined {
+  try {
+    return validated(rules, value)
+  } catch {
+    return undefined
+  }
+}
+
+const placeOf = ({ path }: Issue): string => JSON.stringify(path)
+
+/** A path without the indexes of arrays. */
+const patternOf = (path: Path, value: unknown): string =>
+  JSON.stringify(path.map((step, at) => Array.isArray(partAt(path.slice(0, at), value)) || step))
+
+const partAt = (path: Path, value: unknown): unknown =>
+  path.reduce((part, step): unknown => Reflect.get(Object(part), step), value)
+
+function withPart([step, ...rest]: Path, value: unknown, part: unknown): unknown {
+  if (step === undefined) return part
+  const inner = withPart(rest, partAt([step], value), part)
+  return Array.isArray(value)
+    ? value.map((each: unknown, at) => (String(at) === step ? inner : each))
+    : { ...(value as object), [step]: inner }
+}

@@ -1,0 +1,47 @@
+/**
+ * Finds the edits that must not be coalesced with those before them. Suppose that Ben may write a
+ * report while it is a draft. Offline he adds a draft, writes it, and hands it in. As one write that
+ * would add a report which is no draft, so handing in begins a new *step*.
+ *
+ * Only the function `if` can allow two edits and forbid their sum. The server may have any value of
+ * the step, by a send or by a restore, so `if` is asked about the way from each of them.
+ */
+import { isSameData } from '../../store/support/same-data.ts'
+
+/** An edit past these bounds begins a step, which is always safe. */
+const bounds = { valuesMax: 256, bytesMax: 8 * 1024 * 1024, entriesMax: 4096 } as const
+
+export interface StepEdit {
+  /** It is missing if the page does not know what the edit replaces. */
+  readonly known: { readonly before: unknown } | undefined
+  readonly after: unknown
+  readonly bytes: number
+  /** Whether the role may go from this value to `after` in one write. */
+  readonly isAllowedFrom: (before: unknown) => boolean
+}
+
+/** The last step of each entry that one page has edited. */
+export class Steps {
+  readonly #values = new Map<string, unknown[]>()
+  #bytes = 0
+
+  /** Notes an edit, and returns true if it begins a step. */
+  begins(entry: string, { known, after, bytes, isAllowedFrom }: StepEdit): boolean {
+    this.#bytes += bytes
+    if (this.#bytes > bounds.bytesMax || this.#values.size > bounds.entriesMax) {
+      this.#values.clear()
+      this.#bytes = bytes
+    }
+    const values = this.#values.get(entry) ?? []
+    const last = known === undefined ? values.slice(-1) : [known.before]
+    // A single value is the result of an edit whose beginning is unknown.
+    const continues =
+      values.length > 1 &&
+      values.length < bounds.valuesMax &&
+      isSameData(values.at(-1), last[0]) &&
+      values.every(before => isAllowedFrom(before))
+    if (continues) values.push(after)
+    else this.#values.set(entry, [...last, after])
+    return !continues
+  }
+}

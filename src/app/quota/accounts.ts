@@ -1,0 +1,74 @@
+/** Whose space a list, a key or a group of files takes. */
+import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
+import type { CheckedWrite } from '../../dynamo/core/write-check.ts'
+import { withoutHistory } from '../../store/support/history-names.ts'
+import { teamOfName } from '../model/ids.ts'
+import type { CheckedRules } from '../model/rules.ts'
+
+/**
+ * A team has its id, and a user her group. A `founder` has the hash of her name, and gets all that
+ * her grant for founding covers and that is no team yet.
+ */
+export type AccountName = `${'team' | 'user' | 'founder'}:${string}` | 'public:'
+type AccountKind = 'team' | 'user' | 'founder' | 'public'
+
+export function partsOfAccount(name: AccountName): readonly [AccountKind, id: string] {
+  const colon = name.indexOf(':')
+  return [name.slice(0, colon) as AccountKind, name.slice(colon + 1)]
+}
+
+/** The row of an entry takes about this much beside its key and its value. */
+const keyCostBytes = 256
+
+export const keyCost = (key: Uint8Array): number => keyCostBytes + key.length
+
+export function entryCost(key: Uint8Array, values: readonly { readonly length: number }[]): number {
+  return values.length === 0 ? 0 : values.reduce((sum, { length }) => sum + length, keyCost(key))
+}
+
+export const valuesOf = (record: WholeRecord): readonly Uint8Array[] =>
+  maximalSiblings(record).flatMap(({ value }) => (value === undefined ? [] : [value]))
+
+export const growthOf = ({ key, before, after }: CheckedWrite): number =>
+  entryCost(key, valuesOf(after)) - entryCost(key, valuesOf(before))
+
+/**
+ * `name` is that of a list, a key or a group. A back end may give a team any id, but an id of a page
+ * belongs to its founder until `isTeam` holds.
+ */
+export function accountOf(
+  rules: CheckedRules,
+  name: string,
+  isTeam: (team: string) => boolean
+): AccountName | undefined {
+  const [, collection = '', group = ''] = /^([^:/]*)(?::([^:/]*))?/.exec(name) ?? []
+  if (isOpenToAll(rules, collection)) return 'public:'
+  if (rules.private.has(collection)) return group === '' ? undefined : `user:${group}`
+  if (!rules.teamCollections.has(collection)) return undefined
+  const [team, founder] = [teamOfName(name), /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(group)?.[1]]
+  if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
+  return team === undefined ? undefined : `team:${team}`
+}
+
+export const isOpenToAll = (rules: CheckedRules, collection: string): boolean =>
+  (rules.public.get(withoutHistory(collection)) ?? 'read') !== 'read'
+
+/** All that a founder has outside of teams may take the space of one team. */
+export function declaredBytesMax({ space }: CheckedRules, name: AccountName): number | undefined {
+  const [kind] = partsOfAccount(name)
+  return space?.[`${kind === 'founder' ? 'team' : kind}BytesMax`]
+}
+
+const subjects = {
+  team: 'This team has',
+  user: 'Your private data has',
+  founder: 'Your teams that are not founded yet have',
+  public: 'The public data has'
+}
+
+export function fullReason(name: AccountName, bytesMax: number): string {
+  const [kind] = partsOfAccount(name)
+  const size =
+    bytesMax < 1e6 ? `${bytesMax} bytes` : `${Number((bytesMax / 1e6).toPrecision(4))} MB`
+  return `${subjects[kind]} no room for this within the bound of ${size}. Delete something, and try again.`
+}

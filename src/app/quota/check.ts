@@ -1,0 +1,99 @@
+/** Refuses the write of a client that would take an account past its bound, and counts all others. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { CheckedWrite, Judge, Verdict } from '../../dynamo/core/write-check.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { listOf } from '../model/ids.ts'
+import { teamListName } from '../members/stored.ts'
+import { fullReason, growthOf, keyCost, valuesOf, type AccountName } from './accounts.ts'
+import type { Counts } from './counts.ts'
+import { nameText } from './measure.ts'
+
+/** What an account has taken beside its count. Each server notes that for itself, for a day. */
+interface Extras {
+  readonly sinceMs: number
+  /** The keys that were deleted. Each stays on the disks for a day, and is in no count. */
+  deleted: number
+  /** What edits have added past the bound. */
+  spare: number
+}
+
+const dayMs = 86_400_000
+const accountsMax = 65_536
+/** An edit notes its device in the entry, so one that takes a word away may add this much. */
+const editBytes = 128
+const spareBytesOf = (bytesMax: number): number => Math.max(bytesMax / 16, 4096)
+const deletedBytesOf = (bytesMax: number): number => Math.max(2 * bytesMax, 256 * 1024)
+
+const notLoaded: Verdict = {
+  status: 'deferred',
+  reason: 'The server has yet to read how much space is used.'
+}
+const tooManyDeleted: Verdict = {
+  status: 'rejected',
+  reason: 'Too many entries were added and deleted here today. Try again tomorrow.'
+}
+
+export function spaceJudge(counts: Counts): Judge {
+  const recent = new RecentMap<AccountName, Extras>(accountsMax)
+
+  function extrasOf(name: AccountName): Extras {
+    const [last, nowMs] = [recent.get(name), realSurroundings.monotonicMs()]
+    if (last !== undefined && nowMs - last.sinceMs < dayMs) return last
+    const extras = { sinceMs: nowMs, deleted: 0, spare: 0 }
+    recent.set(name, extras)
+    return extras
+  }
+
+  function verdictOf(name: AccountName, write: CheckedWrite, growth: number): Verdict | undefined {
+    if (growth > 0 && !counts.ledger.isLoaded) return notLoaded
+    const bytesMax = counts.bytesMaxOf(name)
+    if (bytesMax === undefined) return undefined
+    const extras = extrasOf(name)
+    const isNewKey = write.before.siblings.length === 0
+    if (isNewKey && extras.deleted > deletedBytesOf(bytesMax)) return tooManyDeleted
+    const isPast = (counts.ledger.get(name)?.bytes ?? 0) + growth > bytesMax
+    if (isPast && growth > 0) {
+      if (!mayShrink(write) || extras.spare + growth > spareBytesOf(bytesMax)) {
+        counts.refused(name)
+        return { status: 'rejected', reason: fullReason(name, bytesMax) }
+      }
+      extras.spare += growth
+    } else if (growth < 0) extras.spare = Math.max(extras.spare + growth, 0)
+    if (write.written.value === undefined && (isNewKey || growth < 0))
+      extras.deleted += keyCost(write.key)
+    return undefined
+  }
+
+  return write => {
+    const { key, grants } = write
+    const name = counts.accountOf(nameText(partsOf(key)?.[0] ?? key), team =>
+      isMember(grants, team)
+    )
+    if (name === undefined) return undefined
+    const growth = growthOf(write)
+    const verdict = verdictOf(name, write, growth)
+    if (verdict === undefined) counts.add(name, write, growth)
+    return verdict
+  }
+}
+
+/**
+ * True for a write that may take something away, although its key grows: a shorter value beside a
+ * concurrent one, or an edit of shared text, which gets smaller only when its log is compacted.
+ */
+function mayShrink({ key, before, written }: CheckedWrite): boolean {
+  const bytes = written.value?.length ?? 0
+  return (
+    valuesOf(before).some(({ length }) => bytes <= length + editBytes) ||
+    /:@yjs(\.\d+|#\w+)?$/.test(nameText(partsOf(key)?.[0] ?? new Uint8Array()))
+  )
+}
+
+/** The grant for founding covers the team's list too, but has a shorter prefix. */
+function isMember(grants: readonly Grant[], team: string): boolean {
+  const list = utf8(listOf(teamListName, team))
+  return grantsOver(grants, list).some(({ prefix }) => prefix.length === list.length)
+}

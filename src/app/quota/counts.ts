@@ -1,0 +1,254 @@
+/** Keeps the ledger near the truth: it adds each checked write, and recounts after all other changes. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { CheckedWrite } from '../../dynamo/core/write-check.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { segmentOfUser } from '../files/reference.ts'
+import { teamOfName } from '../model/ids.ts'
+import type { Worker } from '../runtime/left-work.ts'
+import type { CheckedRules } from '../model/rules.ts'
+import { teamListName } from '../members/stored.ts'
+import { accountOf, declaredBytesMax, partsOfAccount, type AccountName } from './accounts.ts'
+import { Ledger, type Account } from './ledger.ts'
+import { measuredBytes, nameText, rolesIn, type MeasureParts } from './measure.ts'
+import { Recounts, type Doubt } from './recounts.ts'
+import { addedPrefix, cellsOf } from './stored.ts'
+
+/** The bytes of a user's files, by their groups. */
+export type FileGroups = ReadonlyMap<string, number>
+
+/** What this process knows of an account. */
+interface Seen {
+  /** Since the last whole recount. */
+  hasChanged: boolean
+  /** What deletes have subtracted since the last recount, beside other servers. */
+  freed: number
+  /** What all checked writes have subtracted, and what those have that are on the disk. */
+  readonly subtracted: { checked: number; stored: number }
+  tookMs: number
+}
+
+/** More writes than this are never between their check and their disk. */
+const expectedMax = 4096
+/** A caller waits for a recount that is no longer than this. */
+const quickMs = 500
+
+export class Counts {
+  readonly rules: CheckedRules
+  readonly ledger: Ledger
+  /** Lists the storage. A server of `dynamesh start` has none, and leaves the files as they are. */
+  filesOf: ((user: string) => Promise<FileGroups>) | undefined
+  readonly #parts: MeasureParts
+  readonly #recounts: Recounts
+  /** The keys whose next change is counted already, with what to do when it is stored. */
+  readonly #expected = new RecentMap<string, { changes: number; stored: () => void }>(expectedMax)
+  readonly #seen = new WeakMap<Account, Seen>()
+
+  constructor(parts: MeasureParts & Worker) {
+    this.rules = parts.rules
+    this.#parts = parts
+    this.ledger = new Ledger(parts.peer, parts)
+    this.#recounts = new Recounts((name, doubt) => this.#count(name, doubt), parts)
+    parts.peer.addEventListener('key:changed', ({ detail }) => this.#changed(detail.key), {
+      signal: parts.signal
+    })
+  }
+
+  accountOf(name: string, isMember?: (team: string) => boolean): AccountName | undefined {
+    const isTeam = (team: string): boolean =>
+      this.ledger.get(`team:${team}`) !== undefined || isMember?.(team) === true
+    return accountOf(this.rules, name, isTeam)
+  }
+
+  bytesMaxOf(name: AccountName): number | undefined {
+    return this.ledger.get(name)?.row['bound']?.[1] ?? declaredBytesMax(this.rules, name)
+  }
+
+  /** A checked write is about to be stored. */
+  add(name: AccountName, { key, client, mayLag }: CheckedWrite, bytes: number): void {
+    const [id, account] = [toMapKey(key), this.#touched(name)]
+    const bytesMax = this.bytesMaxOf(name) ?? Infinity
+    // A write over HTTP is checked before it is made, and may then replace less than it was to.
+    const isSure = client !== this.#parts.peer.peerId
+    if (isSure) this.#expect(id, this.#seenOf(account), bytes)
+    this.ledger.add(account, isSure ? bytes : Math.max(bytes, 0), bytesMax)
+    // Two servers may each subtract the same entry.
+    const seen = this.#seenOf(account)
+    if (mayLag && bytes < 0) seen.freed -= bytes
+    if ((!isSure && bytes <= 0) || seen.freed > bytesMax / 4)
+      this.#recounts.ask(name, { entries: true, isUrgent: true })
+  }
+
+  /** Nobody should be refused for long by a count that is too high. */
+  refused(name: AccountName): void {
+    if (this.#seenOf(this.ledger.open(name)).hasChanged)
+      this.#recounts.ask(name, { entries: true, files: true, isUrgent: true })
+  }
+
+  /** `groups` are all that a user has, and those that she has just emptied. */
+  noteFiles(user: string, groups: FileGroups): void {
+    for (const [name, bytes] of this.#byAccount(groups)) {
+      if (bytes === (this.ledger.get(name)?.row[`/${user}`]?.[1] ?? 0)) continue
+      this.ledger.set(this.#touched(name), `/${user}`, bytes)
+      // Another server may have taken a file of hers since the listing.
+      this.#recounts.ask(name, { user })
+    }
+  }
+
+  /** A file has come or gone, and nothing is known of the user's others. */
+  doubtFiles(user: string, group: string): void {
+    const name = this.accountOf(group)
+    if (name !== undefined) this.#recounts.ask(name, { user, isUrgent: true })
+  }
+
+  /** Resolves to `undefined` if there is no such team. */
+  async team(team: string): Promise<Account | undefined> {
+    const name = `team:${team}` as const
+    await this.ledger.loaded
+    const account = this.ledger.get(name)
+    if (account?.isCounted !== true) await this.recount(name)
+    else if ((this.#seen.get(account)?.tookMs ?? 0) < quickMs) await this.#recounts.finish(name)
+    return this.ledger.get(name)
+  }
+
+  recount(name: AccountName): Promise<void> {
+    this.#recounts.ask(name, { entries: true, files: true })
+    return this.#recounts.finish(name)
+  }
+
+  /** A crash may have lost the last additions, so the first change after a start has a recount. */
+  #touched(name: AccountName): Account {
+    const account = this.ledger.open(name)
+    if (!this.#seen.has(account))
+      this.#recounts.ask(name, { entries: true, files: true, isUrgent: !account.isCounted })
+    this.#seenOf(account).hasChanged = true
+    return account
+  }
+
+  #seenOf(account: Account): Seen {
+    const seen = this.#seen.get(account) ?? {
+      hasChanged: true,
+      freed: 0,
+      subtracted: { checked: 0, stored: 0 },
+      tookMs: 0
+    }
+    this.#seen.set(account, seen)
+    return seen
+  }
+
+  #expect(id: string, { subtracted }: Seen, bytes: number): void {
+    const checked = (subtracted.checked -= Math.min(bytes, 0))
+    this.#expected.set(id, {
+      changes: (this.#expected.get(id)?.changes ?? 0) + 1,
+      stored: () => void (subtracted.stored = Math.max(subtracted.stored, checked))
+    })
+  }
+
+  /** It may be a write of a back end or of another server, an expiry or an import. */
+  #changed(key: Uint8Array): void {
+    const id = toMapKey(key)
+    const expected = this.#expected.take(id)
+    if (expected !== undefined) {
+      expected.stored()
+      return --expected.changes > 0 ? this.#expected.set(id, expected) : undefined
+    }
+    const list = nameText(partsOf(key)?.[0] ?? key)
+    const team = list.startsWith(`${teamListName}:`) ? teamOfName(list) : undefined
+    if (team !== undefined) {
+      // A team is founded or deleted.
+      if (id.endsWith('@about')) this.#doubt(`team:${team}`)
+      return
+    }
+    const name = this.accountOf(list)
+    if (name !== undefined) this.#doubt(name)
+  }
+
+  #doubt(name: AccountName): void {
+    const account = this.ledger.get(name)
+    const seen = account && this.#seen.get(account)
+    if (seen !== undefined) seen.hasChanged = true
+    this.#recounts.ask(name, { entries: true, isUrgent: account?.isCounted !== true })
+  }
+
+  async #count(name: AccountName, doubt: Doubt): Promise<void> {
+    const { ledger } = this
+    await ledger.loaded
+    const [[kind, id], startMs] = [partsOfAccount(name), realSurroundings.monotonicMs()]
+    const roles = kind === 'team' ? await rolesIn(this.#parts.peer, id) : undefined
+    if (roles?.size === 0) {
+      const gone = ledger.get(name)
+      return gone && ledger.drop(gone)
+    }
+    const account = ledger.open(name)
+    const { entries, files, users } = account.isCounted ? doubt : this.#firstDoubt(doubt, id, roles)
+    const seen = this.#seenOf(account)
+    if (entries) seen.freed = 0
+    if (entries && files) seen.hasChanged = false
+    if (files) for (const [cell] of cellsOf(account.row, '/')) users.add(cell.slice(1))
+    const hasNewFiles = await this.#countFiles(account, users)
+    const hasNewCount = entries && (await this.#countEntries(account))
+    if (entries) seen.tookMs = realSurroundings.monotonicMs() - startMs
+    // The row of a team also says that the team exists.
+    if (kind !== 'team' && account.bytes === 0) await ledger.drop(account)
+    else if (hasNewFiles || hasNewCount) await ledger.save(account)
+  }
+
+  /** Only a team has `roles`. */
+  #firstDoubt({ users }: Doubt, id: string, roles?: ReadonlyMap<string, string>): Doubt {
+    // What a page has put into its new team has counted to the founder until now.
+    const founder = `founder:${id.slice(0, 19)}` as const
+    if (roles !== undefined && this.ledger.get(founder) !== undefined)
+      this.#recounts.ask(founder, { entries: true, files: true, isUrgent: true })
+    const members = [...(roles?.keys() ?? [])].map(segmentOfUser)
+    return { entries: true, files: true, users: new Set([...users, ...members]) }
+  }
+
+  async #countFiles(account: Account, users: ReadonlySet<string>): Promise<boolean> {
+    const { own } = account
+    for (const user of users) {
+      const groups = await this.filesOf?.(user)
+      const bytes = groups && (this.#byAccount(groups).get(account.name) ?? 0)
+      if (bytes !== undefined && bytes !== (account.row[`/${user}`]?.[1] ?? 0))
+        account.set(`/${user}`, bytes)
+    }
+    return account.own !== own
+  }
+
+  async #countEntries(account: Account): Promise<boolean> {
+    const { subtracted } = this.#seenOf(account)
+    const [before, storedBefore] = [account.entryBytes, subtracted.stored]
+    const teams = new Map<string, boolean>()
+    const measured = await measuredBytes(this.#parts, account.name, async team => {
+      if (!teams.has(team)) teams.set(team, await this.#isTeam(team))
+      return teams.get(team) === true
+    })
+    // The reads may have met or missed each write of the meantime. A count that fits both stays.
+    const [estimate, added] = [account.entryBytes, account.entryBytes - before]
+    // They may also have met an entry that came and went, or whose delete was not stored yet.
+    const least = measured + Math.min(added, storedBefore - subtracted.checked)
+    const most = measured + Math.max(added, 0)
+    const count = Math.max(Math.min(Math.max(estimate, least), most), 0)
+    const hasAdditions = cellsOf(account.row, addedPrefix(account.row)).length > 0
+    if (count === account.row['count']?.[1] && account.pending === 0 && !hasAdditions) return false
+    account.pending = 0
+    account.set('count', count)
+    return true
+  }
+
+  async #isTeam(team: string): Promise<boolean> {
+    if (this.ledger.get(`team:${team}`) !== undefined) return true
+    if ((await rolesIn(this.#parts.peer, team)).size === 0) return false
+    this.#touched(`team:${team}`)
+    return true
+  }
+
+  #byAccount(groups: FileGroups): ReadonlyMap<AccountName, number> {
+    const sums = new Map<AccountName, number>()
+    for (const [group, bytes] of groups) {
+      const name = this.accountOf(group)
+      if (name !== undefined) sums.set(name, (sums.get(name) ?? 0) + bytes)
+    }
+    return sums
+  }
+}

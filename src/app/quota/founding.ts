@@ -1,0 +1,52 @@
+/**
+ * Bounds the teams that a user founds from pages. Her teams are a value of `agree`, so two devices
+ * cannot both take the last place, and a team that she has left keeps its place.
+ */
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { agree } from '../agree/agree.ts'
+import { generationOf, hashOf } from '../model/ids.ts'
+import { forEach, type Memberships } from '../members/memberships.ts'
+import type { TeamRefusal } from '../model/refusals.ts'
+import { membershipsIn } from '../members/stored.ts'
+
+type Founded = readonly (readonly [team: string, atMs: number])[]
+
+/** A place is taken before its team has a list, and is kept this long without one. */
+const foundingMs = 600_000
+const dayMs = 86_400_000
+/** A deleted team leaves a mark for good, and its keys for a day. */
+const deletedInDayMax = 10
+
+/** Takes a place for the team, unless it resolves to a refusal. It may be repeated. */
+export async function takePlace(
+  memberships: Memberships,
+  user: string,
+  team: string
+): Promise<TeamRefusal | undefined> {
+  const { peer, rules } = memberships
+  const foundedMax = rules.space?.foundedMax
+  if (foundedMax === undefined) return undefined
+  if (foundedMax === 0) return 'no founding'
+  const [key, nowMs] = [`@teams:founded:${hashOf(user)}`, Math.floor(realSurroundings.wallMs())]
+  // She may have founded these before the app had the bound.
+  const held = membershipsIn(await memberships.rowsOfUser(user))
+    .filter(({ id }) => generationOf(id, user) !== undefined)
+    .map(({ id }) => [id, 0] as const)
+  const known = await agree<Founded>(peer, key, (old = []) => [...new Map([...held, ...old])])
+  const gone = new Set<string>()
+  await forEach(known, async ([id, atMs]) => {
+    const rows = await memberships.rowsOfTeam(id)
+    const isBegun = rows.length === 0 && nowMs - atMs < foundingMs
+    if (!isBegun && rows.every(({ value }) => value.user === undefined)) gone.add(id)
+  })
+  const refusalOf = (all: Founded): TeamRefusal | undefined => {
+    if (all.some(([id]) => id === team)) return undefined
+    if (all.filter(([id]) => !gone.has(id)).length >= foundedMax) return 'too many founded'
+    return all.length >= foundedMax + deletedInDayMax ? 'founded too often' : undefined
+  }
+  const agreed = await agree<Founded>(peer, key, (old = []) => {
+    const kept = old.filter(([id, atMs]) => !gone.has(id) || nowMs - atMs < dayMs)
+    return refusalOf(kept) === undefined ? [...new Map([[team, nowMs], ...kept])] : kept
+  })
+  return refusalOf(agreed)
+}

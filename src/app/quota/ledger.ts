@@ -1,0 +1,219 @@
+/**
+ * The count of each account. A check cannot wait for a read, so a server follows all rows. It adds
+ * its own writes at once, and saves them a moment later.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { randomDigits } from '../model/ids.ts'
+import type { Worker } from '../runtime/left-work.ts'
+import { partsOfAccount, type AccountName } from './accounts.ts'
+import {
+  addedPrefix,
+  entryBytesOf,
+  fileBytesOf,
+  ledgerOf,
+  merged,
+  shownId,
+  shownOf,
+  type Cell,
+  type Row
+} from './stored.ts'
+
+/** Most edits change a count by too little to be worth two more writes. */
+const saveMs = { soon: 300, later: 30_000 }
+const noticedShare = 1 / 64
+const backoff = { firstMs: 500, longestMs: 30_000 }
+
+export class Account {
+  readonly name: AccountName
+  /** The stored row, with this server's cells on top. */
+  row: Row = {}
+  stored: Row | undefined
+  own: Row = {}
+  /** What this server has added, and has not yet put into a cell. */
+  pending = 0
+  #entries = 0
+  #files = 0
+
+  constructor(name: AccountName) {
+    this.name = name
+  }
+
+  get entryBytes(): number {
+    return Math.max(this.#entries + this.pending, 0)
+  }
+
+  get bytes(): number {
+    return this.entryBytes + this.#files
+  }
+
+  get isCounted(): boolean {
+    return 'count' in this.row
+  }
+
+  take(stored: Row | undefined, own: Row): void {
+    this.stored = stored
+    this.own = own
+    this.row = merged([stored ?? {}, own])
+    this.#entries = entryBytesOf(this.row)
+    this.#files = fileBytesOf(this.row)
+  }
+
+  set(name: string, bytes: number | null): void {
+    this.take(this.stored, { ...this.own, [name]: cellAfter(this.row[name], bytes) })
+  }
+}
+
+export class Ledger {
+  /** Resolves when all rows are here, or the server has stopped. */
+  readonly loaded: Promise<void>
+  isLoaded = false
+  readonly #peer: Peer
+  readonly #worker: Worker
+  readonly #server = randomDigits()
+  readonly #accounts = new Map<AccountName, Account>()
+  readonly #timers = new Map<Account, { readonly delayMs: number; cancel(): void }>()
+  readonly #writes = new Map<AccountName, Promise<void>>()
+
+  constructor(peer: Peer, worker: Worker) {
+    this.#peer = peer
+    this.#worker = worker
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.loaded = promise
+    void this.#follow(resolve).then(resolve)
+    worker.signal.addEventListener('abort', () => void this.saveAll())
+  }
+
+  get(name: AccountName): Account | undefined {
+    return this.#accounts.get(name)
+  }
+
+  open(name: AccountName): Account {
+    const account = this.#accounts.get(name) ?? new Account(name)
+    this.#accounts.set(name, account)
+    return account
+  }
+
+  /** The nearer an account is to `bytesMax`, the sooner the pages and the other servers hear of it. */
+  add(account: Account, bytes: number, bytesMax: number): void {
+    account.pending += bytes
+    const noticed = Math.min(account.bytes, Math.abs(bytesMax - account.bytes)) * noticedShare
+    if (bytes !== 0)
+      this.#saveIn(account, Math.abs(account.pending) >= noticed ? saveMs.soon : saveMs.later)
+  }
+
+  set(account: Account, cell: string, bytes: number | null): void {
+    account.set(cell, bytes)
+    this.#saveIn(account, saveMs.soon)
+  }
+
+  save(account: Account): Promise<void> {
+    this.#cancel(account)
+    return this.#inTurn(account, () => this.#write(account)).catch((error: unknown) => {
+      this.#saveIn(account, saveMs.later)
+      throw error
+    })
+  }
+
+  /** Never rejects. The next recount mends a count that is lost. */
+  async saveAll(): Promise<void> {
+    const due = [...this.#timers.keys()].map(account => this.save(account))
+    await Promise.allSettled([...due, ...this.#writes.values()])
+  }
+
+  drop(account: Account): Promise<void> {
+    this.#cancel(account)
+    this.#accounts.delete(account.name)
+    return this.#inTurn(account, async () => {
+      if (account.stored === undefined) return
+      await this.#shownOf(account)?.delete(shownId, null, { force: true })
+      await ledgerOf(this.#peer).delete(account.name, null, { force: true })
+    })
+  }
+
+  async #write(account: Account): Promise<void> {
+    if (this.#accounts.get(account.name) !== account) return
+    const added = addedPrefix(account.row) + this.#server
+    if (account.pending !== 0) account.set(added, (account.row[added]?.[1] ?? 0) + account.pending)
+    account.pending = 0
+    const { own } = account
+    let row = own
+    await ledgerOf(this.#peer).update(account.name, old => (row = tidied(merged([old ?? {}, own]))))
+    // A cell of files may leave the row, and must not come back from here.
+    const kept = Object.entries(account.own).filter(([name, cell]) =>
+      name.startsWith('/') ? cell !== own[name] : !isOutdated(account.row, name)
+    )
+    account.take(row, Object.fromEntries(kept))
+    const { bound } = row
+    await this.#shownOf(account)?.update(shownId, old =>
+      merged([
+        old ?? {},
+        { count: cellAfter(old?.['count'], account.bytes), ...(bound && { bound }) }
+      ])
+    )
+  }
+
+  #shownOf({ name }: Account): ReturnType<typeof shownOf> | undefined {
+    const [kind, id] = partsOfAccount(name)
+    return kind === 'team' || kind === 'user' ? shownOf(this.#peer, kind, id) : undefined
+  }
+
+  #inTurn({ name }: Account, work: () => Promise<void>): Promise<void> {
+    const ended = (this.#writes.get(name) ?? Promise.resolve()).then(work, work).finally(() => {
+      if (this.#writes.get(name) === ended) this.#writes.delete(name)
+    })
+    this.#writes.set(name, ended)
+    return ended
+  }
+
+  #saveIn(account: Account, delayMs: number): void {
+    const { signal, onError } = this.#worker
+    if (signal.aborted || (this.#timers.get(account)?.delayMs ?? Infinity) <= delayMs) return
+    this.#cancel(account)
+    const cancel = realSurroundings.schedule(delayMs, () => void this.save(account).catch(onError))
+    this.#timers.set(account, { delayMs, cancel })
+  }
+
+  #cancel(account: Account): void {
+    this.#timers.get(account)?.cancel()
+    this.#timers.delete(account)
+  }
+
+  async #follow(onLoaded: () => void): Promise<void> {
+    const { signal, onError } = this.#worker
+    for (let failures = 1; !signal.aborted; failures++)
+      try {
+        for await (const { changes, isCurrent } of ledgerOf(this.#peer).changes({ signal })) {
+          for (const { id, value } of changes) this.#changed(id as AccountName, value)
+          this.isLoaded ||= isCurrent
+          if (isCurrent) onLoaded()
+        }
+        return
+      } catch (error) {
+        onError(error)
+        await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+      }
+  }
+
+  #changed(name: AccountName, row: Row | undefined): void {
+    const account = row === undefined ? this.#accounts.get(name) : this.open(name)
+    if (account === undefined) return
+    if (row !== undefined) account.take(row, account.own)
+    else if (!this.#timers.has(account) && !this.#writes.has(name)) this.#accounts.delete(name)
+  }
+}
+
+/** Versions are times, so a cell that has left its row comes back above its old values. */
+function cellAfter(old: Cell | undefined, bytes: number | null): Cell {
+  return [Math.max((old?.[0] ?? 0) + 1, Math.floor(realSurroundings.wallMs())), bytes]
+}
+
+const isOutdated = (row: Row, name: string): boolean =>
+  name.startsWith('+') && !name.startsWith(addedPrefix(row))
+
+function tidied(row: Row): Row {
+  const isEmpty = (name: string, [, bytes]: Cell): boolean => name.startsWith('/') && bytes === 0
+  return Object.fromEntries(
+    Object.entries(row).filter(([name, cell]) => !isOutdated(row, name) && !isEmpty(name, cell))
+  )
+}

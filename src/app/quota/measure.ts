@@ -1,0 +1,79 @@
+/** Reads what the cluster has of one account, and adds it up. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import type { NamesUnder } from '../members/erasing.ts'
+import { listOf, teamOfName } from '../model/ids.ts'
+import type { CheckedRules } from '../model/rules.ts'
+import { teamListOf } from '../members/stored.ts'
+import { entryCost, isOpenToAll, partsOfAccount, type AccountName } from './accounts.ts'
+
+export interface MeasureParts {
+  readonly peer: Peer
+  readonly rules: CheckedRules
+  readonly namesUnder: NamesUnder
+  readonly signal: AbortSignal
+}
+
+/** Larger pages would outlive the young heap, and a large team would fill the old one with them. */
+const page = { limit: 128, bytesMax: 1_000_000 }
+/** What follows the hash of a founder in each name that a grant for founding covers. */
+const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
+
+/** A name need not be a text after its collection, and only its start says whose it is. */
+export const nameText = (name: Uint8Array): string => {
+  const bytes = toMapKey(name)
+  const end = bytes.search(/[:/]|$/)
+  return (textOf(name.subarray(0, end)) ?? '') + bytes.slice(end)
+}
+
+/** The users of a team with their roles. A team that is deleted, or was never founded, has none. */
+export async function rolesIn(peer: Peer, team: string): Promise<ReadonlyMap<string, string>> {
+  const { entries } = await teamListOf(peer, team).entries(majorityOf(peer).read)
+  return new Map(
+    entries.flatMap(({ value: { user, role } }) =>
+      user === undefined || role === undefined ? [] : [[user, role] as const]
+    )
+  )
+}
+
+/** `isTeam` is asked for a founder, whose teams have accounts of their own. */
+export async function measuredBytes(
+  parts: MeasureParts,
+  account: AccountName,
+  isTeam: (team: string) => Promise<boolean>
+): Promise<number> {
+  const { peer, rules, namesUnder, signal } = parts
+  const rest = account.startsWith('founder:') ? anyGeneration : undefined
+  let bytes = 0
+  for (const prefix of prefixesOf(rules, account))
+    for (const kind of ['lists', 'keys'] as const)
+      for await (const name of namesUnder(peer, kind, utf8(prefix), signal, rest)) {
+        const team = rest && teamOfName(toMapKey(name))
+        if (team !== undefined && (await isTeam(team))) continue
+        if (kind === 'lists') bytes += await bytesOfList(parts, name)
+        else bytes += entryCost(name, (await peer.get(name, optionsOf(parts))).values)
+      }
+  return bytes
+}
+
+function prefixesOf(rules: CheckedRules, account: AccountName): readonly string[] {
+  const [kind, id] = partsOfAccount(account)
+  if (kind === 'public') return [...rules.public.keys()].filter(name => isOpenToAll(rules, name))
+  const names = kind === 'user' ? rules.private.keys() : rules.teamCollections
+  return [...names].map(name => listOf(name, id))
+}
+
+const optionsOf = ({ peer, signal }: MeasureParts): object => ({ ...majorityOf(peer).read, signal })
+
+async function bytesOfList(parts: MeasureParts, list: Uint8Array): Promise<number> {
+  let bytes = 0
+  let from: Uint8Array | undefined
+  do {
+    const read = await parts.peer.range(list, { ...optionsOf(parts), ...page, from })
+    for (const { key, values } of read.entries) bytes += entryCost(key, values)
+    from = read.next
+  } while (from !== undefined)
+  return bytes
+}

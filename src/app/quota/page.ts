@@ -1,0 +1,27 @@
+/** The space of a team or of the user's private data, as a live value. */
+import type { Peer } from '../../store/api/peer.ts'
+import { cell, type Live } from '../../store/support/live.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import { following } from '../runtime/work.ts'
+import { shownOf } from './stored.ts'
+import type { SpaceBounds, SpaceState } from '../model/quota-types.ts'
+
+export const unknownSpace: SpaceState = { bytes: 0, bytesMax: undefined, isKnown: false }
+
+export function liveSpace(
+  peer: Peer,
+  bounds: SpaceBounds | undefined,
+  kind: 'team' | 'user',
+  id: string
+): Live<SpaceState> {
+  if (bounds === undefined) return cell(unknownSpace)
+  const rows = shownOf(peer, kind, id).live()
+  let last = unknownSpace
+  return following([rows], () => {
+    const { entries, isKnown } = rows.snapshot()
+    const { count, bound } = entries[0]?.value ?? {}
+    const bytesMax = bound?.[1] ?? bounds[`${kind}BytesMax`]
+    const state = { bytes: count?.[1] ?? 0, bytesMax, isKnown }
+    return (last = isSameData(last, state) ? last : state)
+  })
+}

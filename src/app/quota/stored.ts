@@ -1,0 +1,57 @@
+/** The rows in which servers keep the count of each account (`README.md`). Only servers write them. */
+import type { Codec, CodecCollection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { teamListName, userListName } from '../members/stored.ts'
+
+export type Cell = readonly [version: number, bytes: number | null]
+
+/**
+ * Of two values of a cell, the higher version counts. So servers write one row at the same time.
+ *
+ * - `count`: the entries, as last counted
+ * - `+VERSION/SERVER`: what a server has added since the count of that version
+ * - `/USER`: the files of a user, by the first segment of their paths
+ * - `bound`: the bound of `setSpace`
+ */
+export type Row = Readonly<Record<string, Cell>>
+
+export const ledgerListName = '@teams-space'
+export const shownId = 'space'
+
+export function merged(rows: readonly Row[]): Row {
+  const cells = new Map<string, Cell>()
+  for (const [name, cell] of rows.flatMap(row => Object.entries(row)))
+    if (cell[0] > (cells.get(name)?.[0] ?? -1)) cells.set(name, cell)
+  return Object.fromEntries(cells)
+}
+
+export const addedPrefix = (row: Row): string => `+${row['count']?.[0] ?? 0}/`
+
+export const cellsOf = (row: Row, prefix: string): readonly (readonly [string, Cell])[] =>
+  Object.entries(row).filter(([name]) => name.startsWith(prefix))
+
+const sumOf = (row: Row, prefix: string): number =>
+  cellsOf(row, prefix).reduce((sum, [, [, bytes]]) => sum + (bytes ?? 0), 0)
+
+export const entryBytesOf = (row: Row): number => sumOf(row, 'count') + sumOf(row, addedPrefix(row))
+export const fileBytesOf = (row: Row): number => sumOf(row, '/')
+
+const rowsOf = (peer: Peer, name: string): CodecCollection<Row> =>
+  peer.collection<Row>(name, {
+    codec: json<unknown>() as Codec<Row>,
+    merge: merged,
+    checkMerge: false
+  })
+
+/** Has a row for each account, under its name. */
+export const ledgerOf = (peer: Peer): CodecCollection<Row> => rowsOf(peer, ledgerListName)
+
+/**
+ * Has one row, with the `count` of entries and files together, and the `bound`. It is a group of a
+ * list that the pages read anyway, so their tickets need no further grant.
+ */
+export const shownOf = (peer: Peer, kind: 'team' | 'user', id: string): CodecCollection<Row> =>
+  rowsOf(peer, kind === 'team' ? teamListName : userListName)
+    .in(id)
+    .in(shownId)

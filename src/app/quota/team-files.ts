@@ -1,0 +1,75 @@
+/** What the handler for files asks of the teams, for each upload. */
+import { segmentOfUser } from '../files/reference.ts'
+import type { SharedBound, Spaces } from '../files/server/usage.ts'
+import { teamOfName } from '../model/ids.ts'
+import { forEach, type Memberships } from '../members/memberships.ts'
+import { accessesOfRole } from '../model/rules.ts'
+import { fullReason } from './accounts.ts'
+import type { Counts, FileGroups } from './counts.ts'
+import { rolesIn } from './measure.ts'
+
+/** A refused upload costs a read for each, so only her largest teams are asked. */
+const askedMax = 32
+
+/** An app without the option `space` has no `counts`. */
+export function spacesOf(memberships: Memberships, counts: Counts | undefined): Spaces {
+  return {
+    prepare: async group => {
+      await counts?.ledger.loaded
+      const team = teamOfGroup(memberships, group)
+      if (team !== undefined && counts?.ledger.get(`team:${team}`) === undefined)
+        await counts?.team(team)
+    },
+    boundOf: group => counts && boundOf(counts, group),
+    note: (user, groups) => counts?.noteFiles(user, groups),
+    doubt: (user, group) => counts?.doubtFiles(user, group),
+    closedBytes: (user, groups) => closedBytes(memberships, user, groups)
+  }
+}
+
+function boundOf(counts: Counts, group: string): SharedBound | undefined {
+  const name = counts.accountOf(group)
+  const bytesMax = name && counts.bytesMaxOf(name)
+  if (name === undefined || bytesMax === undefined) return undefined
+  return {
+    name,
+    bytesMax,
+    bytes: () => counts.ledger.get(name)?.bytes ?? 0,
+    refuse: () => {
+      counts.refused(name)
+      return fullReason(name, bytesMax)
+    }
+  }
+}
+
+const collectionOf = (group: string): string => group.split(':')[0] ?? ''
+
+const teamOfGroup = ({ rules }: Memberships, group: string): string | undefined =>
+  rules.teamCollections.has(collectionOf(group)) ? teamOfName(group) : undefined
+
+async function closedBytes(
+  memberships: Memberships,
+  user: string,
+  groups: FileGroups
+): Promise<number> {
+  const teams = new Map<string, { bytes: number; readonly groups: string[] }>()
+  for (const [group, bytes] of groups) {
+    const team = teamOfGroup(memberships, group)
+    if (team === undefined) continue
+    const sum = teams.get(team) ?? { bytes: 0, groups: [] }
+    teams.set(team, sum)
+    sum.bytes += bytes
+    sum.groups.push(group)
+  }
+  const largest = [...teams].toSorted(([, a], [, b]) => b.bytes - a.bytes).slice(0, askedMax)
+  let closed = 0
+  await forEach(largest, async ([team, sum]) => {
+    const roles = [...(await rolesIn(memberships.peer, team))]
+    const role = roles.find(([member]) => segmentOfUser(member) === user)?.[1]
+    const accesses = accessesOfRole(memberships.rules, role)
+    // A founder can make up any number of ids that are no team.
+    for (const group of roles.length === 0 ? [] : sum.groups)
+      if ((accesses.get(collectionOf(group)) ?? 'read') === 'read') closed += groups.get(group) ?? 0
+  })
+  return closed
+}

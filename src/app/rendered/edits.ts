@@ -1,0 +1,112 @@
+/** The writing calls of a collection, for a page that may not have its peer yet. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionReads, DataTypeCollection } from '../../store/api/collections.ts'
+import { boundBytes, isForPeer } from '../../store/api/first-value.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Rendered } from '../../store/api/rendered.ts'
+import type { Live } from '../../store/support/live.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import { earlyRows } from './early-rows.ts'
+import { jsonCopy } from './json-copy.ts'
+import { isUserGone } from './page-logins.ts'
+import { makeWaitingEdits, waitForPeer, waitingMax } from './waiting-edits.ts'
+
+/** `put`, `update` and `delete` of a collection with a data type. */
+export type Edits<Value> = Pick<DataTypeCollection<Value>, 'put' | 'update' | 'delete'>
+
+export type CollectionOf<Value> = (peer: Peer) => DataTypeCollection<Value>
+
+export interface EditParts<Value> {
+  readonly peer: Peer | undefined
+  readonly collectionOf: CollectionOf<Value>
+  readonly rendered: Rendered<Value> | undefined
+}
+
+type Change<Value> = (value: Value | undefined) => Value | undefined
+
+/** Each call asks for its `parts`, because an event handler may be older than the peer. */
+export function editsOn<Value>(parts: () => EditParts<Value>): Edits<Value> {
+  const target = (): Edits<Value> => {
+    const { peer, collectionOf, rendered } = parts()
+    if (peer !== undefined) {
+      makeWaitingEdits(peer)
+      return collectionOf(peer)
+    }
+    if (rendered !== undefined && !isUserGone(rendered)) return earlyEdits(rendered, collectionOf)
+    throw new StoreError('ERR_CLOSED', 'The page has no peer, and no rendered rows to edit.')
+  }
+  const update = async (...input: Parameters<Edits<Value>['update']>): Promise<unknown> =>
+    target().update(...input)
+  return {
+    put: async (...input) => target().put(...input),
+    update: update as Edits<Value>['update'],
+    delete: async (...input) => target().delete(...input)
+  }
+}
+
+const bases = /* @__PURE__ */ new WeakMap<Rendered, { peer: object; live: Live<unknown> }>()
+
+/** While this live value has the rendered rows, an edit is made to them, and needs no network. */
+function baseOfEdits<Value>(
+  collection: CollectionReads<Value>,
+  initial: Rendered<Value>
+): Live<unknown> {
+  const known = bases.get(initial)
+  if (known?.peer === collection.peer) return known.live
+  const live =
+    'id' in initial
+      ? collection.liveEntry(initial.id, { initial })
+      : collection.live({
+          initial,
+          from: boundBytes(initial.from),
+          to: boundBytes(initial.to),
+          reverse: initial.reverse,
+          // The screen takes over from it, and must not get fewer rows than it has.
+          limit: initial.writes.length + waitingMax
+        })
+  bases.set(initial, { peer: collection.peer, live })
+  return live
+}
+
+function earlyEdits<Value>(
+  rendered: Rendered<Value>,
+  collectionOf: CollectionOf<Value>
+): Edits<Value> {
+  const rows = earlyRows(rendered)
+  const later = <Result>(
+    id: string,
+    shown: Value | undefined,
+    call: (collection: DataTypeCollection<Value>) => Promise<Result>
+  ): Promise<Result> => {
+    const made = async (peer: Peer): Promise<Result> => {
+      if (!isForPeer(rendered, peer))
+        throw new StoreError('ERR_NOT_ADMITTED', 'Another user has logged in. Nothing was written.')
+      const collection = collectionOf(peer)
+      const unsubscribe = baseOfEdits(collection, rendered).subscribe(() => undefined)
+      return call(collection).finally(unsubscribe)
+    }
+    const { promise, resolve } = Promise.withResolvers<Result>()
+    waitForPeer({ cluster: rendered.cluster, make: peer => resolve(made(peer)) })
+    rows.set(id, shown)
+    return promise
+  }
+  const update = async (
+    ...[id, change, options]: Parameters<Edits<Value>['update']>
+  ): Promise<unknown> => {
+    if (!rows.knows(id)) return later(id, undefined, each => each.update(id, change, options))
+    const before = rows.get(id)
+    const changed = change(before && jsonCopy(before))
+    if (changed === undefined) return undefined
+    const after = jsonCopy(changed)
+    const again: Change<Value> = now => (isSameData(now, before) ? after : change(now))
+    return later(id, after, each => each.update(id, again, options))
+  }
+  return {
+    put: (id, given, options) => {
+      const value = jsonCopy(given)
+      return later(id, value, each => each.put(id, value, options))
+    },
+    update: update as Edits<Value>['update'],
+    delete: (id, options) => later(id, undefined, each => each.delete(id, options))
+  }
+}

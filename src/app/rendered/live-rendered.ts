@@ -1,0 +1,90 @@
+/** Rendered rows as a live value, for any framework. It needs no peer at first. */
+import type { LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import {
+  firstValue,
+  fitting,
+  isForPeer,
+  outdatedRows,
+  type LiveRows
+} from '../../store/api/first-value.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Rendered, RenderedEntries, RenderedEntry } from '../../store/api/rendered.ts'
+import type { WatchRangeOptions } from '../../store/api/requests.ts'
+import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
+import { cell, live, type Live } from '../../store/support/live.ts'
+import { earlyRows } from './early-rows.ts'
+import { editsOn, type CollectionOf, type EditParts, type Edits } from './edits.ts'
+import { makeWaitingEdits } from './waiting-edits.ts'
+
+/** The result of `liveRendered`. */
+export interface LiveRendered<Value, State> extends Live<State>, Edits<Value> {
+  /** Goes on with this peer. `undefined` takes the rows off the screen, as when a login has ended. */
+  readonly follow: (peer: Peer | undefined) => void
+}
+
+type Range = Omit<WatchRangeOptions, 'signal'>
+type StateOf<Value, Part> = Part extends string ? LiveEntry<Value> : LiveEntries<Value>
+
+/**
+ * Returns a live value that shows rendered rows, on a server too, and has `put`, `update` and
+ * `delete`. Call its `follow(peer)` when the page has a peer. Edits before that are shown at once,
+ * and wait for it. `part` is the id of an entry, or the options of `live`.
+ *
+ * @example liveRendered(undefined, () => items, { limit: 50 }).follow(peer)
+ */
+export function liveRendered<Value, Part extends string | Range = Range>(
+  initial: Rendered<Value> | null | undefined,
+  collectionOf: CollectionOf<Value>,
+  part?: Part
+): LiveRendered<Value, StateOf<Value, Part>> {
+  const asked: string | Range = part ?? {}
+  const rendered = fitting(initial, undefined, asked)
+  const early = rendered && earlyRows(rendered)
+  const nothing = cell<LiveRows<Value>>(typeof asked === 'string' ? unknownEntry : unknownEntries)
+  const source = cell<Live<LiveRows<Value>>>(early?.isReplaced === false ? early.shown : nothing)
+  let parts: EditParts<Value> = { peer: undefined, collectionOf, rendered }
+  let last = source.snapshot().snapshot()
+
+  const read = (): LiveRows<Value> => {
+    const rows = source.snapshot()
+    const state = rows.snapshot()
+    if (rows === early?.shown || rows === nothing) return (last = state)
+    // Until the peer has read, the screen keeps what it has.
+    const isUnread = state === nothing.snapshot() || state === (rendered && firstValue(rendered))
+    if (isUnread) return last
+    if (early !== undefined) early.isReplaced = true
+    return (last = state)
+  }
+  const followSource = (set: (state: LiveRows<Value>) => void, signal: AbortSignal): void => {
+    let leave: (() => void) | undefined
+    const leaveSource = source.subscribe(rows => {
+      leave?.()
+      leave = rows.subscribe(() => set(read()))
+    })
+    signal.addEventListener('abort', () => {
+      leaveSource()
+      leave?.()
+    })
+  }
+  const open = (peer: Peer): Live<LiveRows<Value>> =>
+    typeof asked === 'string'
+      ? collectionOf(peer).liveEntry(asked, { initial: rendered as RenderedEntry<Value> })
+      : collectionOf(peer).live({ ...asked, initial: rendered as RenderedEntries<Value> })
+
+  return {
+    ...(live(last, followSource, read) as Live<StateOf<Value, Part>>),
+    ...editsOn(() => parts),
+    follow: peer => {
+      const isSameUser =
+        peer !== undefined &&
+        (parts.rendered ? isForPeer(parts.rendered, peer) : peer === parts.peer)
+      last = isSameUser ? read() : nothing.snapshot()
+      parts = { peer, collectionOf, rendered: undefined }
+      if (peer !== undefined) makeWaitingEdits(peer)
+      const rows = peer === undefined ? nothing : open(peer)
+      const isEarly = source.snapshot() === early?.shown
+      if (isEarly && rendered && outdatedRows.has(rendered)) last = nothing.snapshot()
+      source.set(rows)
+    }
+  }
+}

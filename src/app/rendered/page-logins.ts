@@ -1,0 +1,27 @@
+/** Who is logged in, as far as the sessions of this page have found out. */
+import type { RenderedRows } from '../../store/api/rendered.ts'
+import { cell, type Cell } from '../../store/support/live.ts'
+
+/**
+ * By cluster, or by the empty text for a session that names none. `undefined` stands for nobody. A
+ * server opens no session, so it has none of these.
+ */
+export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__PURE__ */ cell<
+  ReadonlyMap<string, string | undefined>
+>(new Map())
+
+/** By cluster, the user of the rendered rows that this page shows, until a session knows better. */
+export const renderedUsers: Map<string, RenderedRows['user']> = /* @__PURE__ */ new Map()
+
+export function noteLogin(cluster: string, user: string | undefined): void {
+  if (cluster === '') renderedUsers.clear()
+  else renderedUsers.delete(cluster)
+  pageLogins.set(new Map(pageLogins.snapshot()).set(cluster, user))
+}
+
+/** True once it is known that the user of these rows is not logged in. */
+export function isUserGone({ cluster, user }: RenderedRows): boolean {
+  const logins = pageLogins.snapshot()
+  const name = logins.has(cluster) ? cluster : ''
+  return logins.has(name) && logins.get(name) !== user
+}

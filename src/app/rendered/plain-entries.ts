@@ -1,0 +1,43 @@
+/** Rendered values travel as JSON. One that JSON would change would not hydrate. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import { copyWithoutMinusZero } from '../../store/peer/collections/json-codec.ts'
+import { printableJson } from '../../store/support/escape.ts'
+
+interface Row<Value> {
+  readonly id: string
+  readonly value: Value
+}
+
+/** A page is rendered again and again, and one warning is enough. */
+const named = /* @__PURE__ */ new RecentMap<string, true>(1024)
+
+/**
+ * Any user can store JSON that is nested too deeply, or has the number `1e999`. Such a row is left
+ * out. A codec that gives a `Date` in every row is a mistake of the app, and throws.
+ */
+export function plainEntries<Value>(
+  list: string,
+  rows: readonly Row<Value>[]
+): readonly Row<Value>[] {
+  const failures = new Map<string, StoreError>()
+  const plain = rows.flatMap(({ id, value }) => {
+    try {
+      return [{ id, value: copyWithoutMinusZero(value) }]
+    } catch (error) {
+      failures.set(printableJson([list, id]), error as StoreError)
+      return []
+    }
+  })
+  for (const [key, error] of failures) {
+    if (plain.length === 0 && !mayBeOfJson(error)) throw error
+    if (named.get(key) === undefined)
+      // oxlint-disable-next-line no-console -- Nobody else would learn that a row is missing.
+      console.warn(`dynamesh/rendered: The entry ${key} is left out. [${error.code}]`)
+    named.set(key, true)
+  }
+  return plain
+}
+
+const mayBeOfJson = ({ code, message }: StoreError): boolean =>
+  code === 'ERR_VALUE_TOO_DEEP' || message.endsWith('Infinity, which JSON cannot hold.')

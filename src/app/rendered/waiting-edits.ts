@@ -1,0 +1,40 @@
+/**
+ * The edits of this page that wait for its peer. They do not belong to a component, because the
+ * user may go on to another screen before the engine has loaded.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+
+interface WaitingEdit {
+  readonly cluster: string
+  readonly make: (peer: Peer) => void
+}
+
+/** They all become calls at once, and a peer takes only so many. */
+export const waitingMax = 500
+
+const waiting = /* @__PURE__ */ new Set<WaitingEdit>()
+
+const holdUp = (event: Event): void => event.preventDefault()
+
+/** @throws `ERR_OVERLOADED` */
+export function waitForPeer(edit: WaitingEdit): void {
+  if (waiting.size >= waitingMax)
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      `${waitingMax} edits wait for the page to load. Make this one again when it has loaded.`
+    )
+  waiting.add(edit)
+  if (typeof addEventListener === 'function') addEventListener('beforeunload', holdUp)
+}
+
+/** Makes the edits of the peer's cluster, in their order. */
+export function makeWaitingEdits(peer: Peer): void {
+  for (const edit of waiting) {
+    if (edit.cluster !== peer.cluster) continue
+    waiting.delete(edit)
+    edit.make(peer)
+  }
+  if (waiting.size === 0 && typeof removeEventListener === 'function')
+    removeEventListener('beforeunload', holdUp)
+}

@@ -1,0 +1,187 @@
+/**
+ * Finds in a text what `JSON.parse` would refuse or change. `JSON.parse` rounds numbers without a
+ * word, and its errors differ between runtimes and often have no place.
+ */
+import { jsonDepthMax } from '../../dynamo/core/limits.ts'
+
+export type JsonFault = { readonly offset: number } & (
+  | { readonly kind: 'syntax'; readonly why: string }
+  | { readonly kind: 'depth' }
+  | { readonly kind: 'number'; readonly digits: string }
+)
+
+type Expected = 'value' | 'name' | 'colon' | 'comma'
+
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+const WORD = /true|false|null/y
+/** A text up to its closing quote, or up to its first mistake. */
+const TEXT = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y
+
+/** Yields each number that would be changed. A fault of another kind is the last. */
+export function* faultsIn(text: string): Generator<JsonFault, void, void> {
+  const scanner = new Scanner(text)
+  while (!scanner.isDone) {
+    const fault = scanner.step()
+    if (fault === undefined) continue
+    yield fault
+    if (fault.kind !== 'number') return
+  }
+}
+
+/** It does not call itself, so no nesting can overflow the stack. */
+class Scanner {
+  readonly #text: string
+  /** The closing bracket of each open array and object. */
+  readonly #closers: string[] = []
+  #offset: number
+  #expected: Expected = 'value'
+  /** True after an opening bracket, and after a value. */
+  #mayClose = false
+
+  constructor(text: string) {
+    this.#text = text
+    this.#offset = afterSpace(text, 0)
+  }
+
+  get isDone(): boolean {
+    return (
+      this.#offset === this.#text.length && this.#closers.length === 0 && this.#expected === 'comma'
+    )
+  }
+
+  /** Reads one bracket, comma, colon, text, number or word. */
+  step(): JsonFault | undefined {
+    const [character, closer, expected] = [
+      this.#text[this.#offset] ?? '',
+      this.#closers.at(-1),
+      this.#expected
+    ]
+    if (this.#mayClose && character === closer) {
+      this.#closers.pop()
+      return this.#expect('comma')
+    }
+    if (expected === 'value') return this.#value(character)
+    if (expected === 'name' && character === '"') return this.#quoted('colon')
+    if (expected === 'colon' && character === ':') return this.#expect('value')
+    if (expected === 'comma' && character === ',' && closer !== undefined)
+      return this.#expect(closer === '}' ? 'name' : 'value')
+    return this.#unexpected()
+  }
+
+  #value(character: string): JsonFault | undefined {
+    const [text, offset] = [this.#text, this.#offset]
+    if (character === '"') return this.#quoted('comma')
+    if (character === '[' || character === '{') {
+      if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax)
+        return { kind: 'depth', offset }
+      return this.#expect(character === '[' ? 'value' : 'name', offset + 1, true)
+    }
+    const numberEnd = endOf(NUMBER, text, offset)
+    const end = numberEnd || endOf(WORD, text, offset)
+    if (end === 0) return this.#unexpected()
+    this.#expect('comma', end)
+    const digits = text.slice(offset, end)
+    return numberEnd === 0 || isKept(digits) ? undefined : { kind: 'number', offset, digits }
+  }
+
+  #quoted(next: Expected): JsonFault | undefined {
+    const end = endOf(TEXT, this.#text, this.#offset)
+    return this.#text[end] === '"'
+      ? this.#expect(next, end + 1)
+      : { kind: 'syntax', offset: end, why: whyNoText(this.#text[end]) }
+  }
+
+  #expect(next: Expected, offset = this.#offset + 1, mayClose = next === 'comma'): undefined {
+    this.#expected = next
+    this.#offset = afterSpace(this.#text, offset)
+    this.#mayClose = mayClose
+    return undefined
+  }
+
+  #unexpected(): JsonFault {
+    const found = this.#text.slice(this.#offset, this.#offset + '-Infinity'.length)
+    return {
+      kind: 'syntax',
+      offset: this.#offset,
+      why: whyUnexpected(found, this.#expected, this.#closers.at(-1), this.#mayClose)
+    }
+  }
+}
+
+/** Like `line 21, column 16`. Both count from 1. */
+export function placeOf(text: string, offset: number): string {
+  let [line, lineStart] = [1, 0]
+  for (const { index, 0: lineBreak } of text.slice(0, offset).matchAll(/\r\n?|\n/g))
+    [line, lineStart] = [line + 1, index + lineBreak.length]
+  return `line ${line}, column ${offset - lineStart + 1}`
+}
+
+/**
+ * True if JavaScript writes the same number again, as it writes `1.5` for `1.50`. A fraction may
+ * also have the 17 digits with which C writes the same double, as `0.10000000000000001` for `0.1`.
+ */
+function isKept(digits: string): boolean {
+  if (digits.length <= 15 && !/e/i.test(digits)) return true
+  const [number, decimal] = [Number(digits), decimalOf(digits)]
+  if (!Number.isFinite(number)) return false
+  // JavaScript writes such an integer as `1e+21`, which other languages read as a float.
+  if (Math.abs(number) >= 1e21 && !/[.e]/i.test(digits)) return false
+  return (
+    decimal === decimalOf(String(number)) ||
+    (/[.e]/i.test(digits) && decimal === decimalOf(number.toPrecision(17)))
+  )
+}
+
+/** One spelling for each size of a number: `1.50`, `-15e-1` and `0.15e1` are all `15e1`. */
+function decimalOf(digits: string): string {
+  const [, whole = '', fraction = '', exponent = '0'] =
+    /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(digits) ?? []
+  const all = whole + fraction
+  const first = all.search(/[1-9]/)
+  let end = all.length
+  while (all[end - 1] === '0') end--
+  return first < 0 ? '0' : `${all.slice(first, end)}e${whole.length - first + Number(exponent)}`
+}
+
+function afterSpace(text: string, offset: number): number {
+  let end = offset
+  while (text[end] === ' ' || text[end] === '\n' || text[end] === '\r' || text[end] === '\t') end++
+  return end
+}
+
+/** 0 if the pattern does not match at the offset. */
+function endOf(pattern: RegExp, text: string, offset: number): number {
+  pattern.lastIndex = offset
+  return pattern.test(text) ? pattern.lastIndex : 0
+}
+
+function whyNoText(found: string | undefined): string {
+  if (found === undefined) return 'a text has no closing quote'
+  return found === '\\'
+    ? 'JSON has no such escape; write a backslash as \\\\'
+    : 'a text has a line break or another control character in it'
+}
+
+function whyUnexpected(
+  found: string,
+  expected: Expected,
+  closer: string | undefined,
+  mayClose: boolean
+): string {
+  if (/^(\/[/*]|#)/.test(found)) return 'JSON has no comments'
+  if (/^-?(NaN|Infinity)/.test(found)) return 'JSON has no NaN and no Infinity; send null or a text'
+  if (expected === 'comma' && closer === undefined) return 'more follows after the end of the value'
+  const followsComma = !mayClose && expected === (closer === '}' ? 'name' : 'value')
+  if (followsComma && closer !== undefined && found.startsWith(closer))
+    return `JSON has no comma before '${closer}'`
+  const wanted = {
+    value: 'a value',
+    name: 'a name in double quotes',
+    colon: "':'",
+    comma: `',' or '${closer}'`
+  }[expected]
+  if (found === '') return `expected ${wanted}, and the body ends`
+  return expected === 'value' && /^['\p{L}]/u.test(found)
+    ? `expected ${wanted}; a text needs double quotes`
+    : `expected ${wanted}`
+}

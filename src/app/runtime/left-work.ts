@@ -1,0 +1,69 @@
+/**
+ * Works off a list in the cluster, with the loop of background jobs. The work outlives a crash, and
+ * any back end goes on with it. Several may do one entry at once.
+ */
+import type { CodecCollection } from '../../store/api/collections.ts'
+import { Lanes, type Lane } from './lanes.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+
+export interface LeftWork<Row> {
+  readonly list: CodecCollection<Row>
+  readonly begin?: (id: string) => Promise<void>
+  /** The time from `begin` to `finish`. An entry that leaves the list meanwhile needs no more. */
+  readonly waitMs?: number
+  /** The entry is deleted after it, unless it returns the milliseconds after which to try again. */
+  readonly finish: (id: string, row: Row) => Promise<number | void>
+}
+
+export interface Worker {
+  readonly onError: (error: unknown) => void
+  readonly signal: AbortSignal
+}
+
+/** The list shows an entry for a moment after its delete. */
+export const shownMs = 2000
+
+/** Runs until the signal aborts. An entry that fails holds up no other. */
+export function finishLeftWork<Row>(
+  { list, begin, waitMs = 0, finish }: LeftWork<Row>,
+  { signal, onError }: Worker
+): void {
+  let rows = new Map<string, Row>()
+  const begun = new WeakSet<Lane>()
+
+  async function run(lane: Lane): Promise<number> {
+    const { name: id } = lane
+    if (!begun.has(lane)) {
+      await begin?.(id)
+      begun.add(lane)
+      return waitMs
+    }
+    const againMs = await finish(id, rows.get(id) as Row)
+    if (againMs !== undefined) return againMs
+    await list.delete(id, null, { force: true })
+    begun.delete(lane)
+    return shownMs
+  }
+
+  const backoff = { firstMs: 2000, longestMs: 300_000 }
+  const lanes = new Lanes({
+    surroundings: realSurroundings,
+    signal,
+    atOnce: 8,
+    backoff,
+    run,
+    onError
+  })
+  const unsubscribe = list.live().subscribe(({ entries }) => {
+    const before = rows
+    rows = new Map(entries.map(({ id, value }) => [id, value]))
+    for (const id of lanes.all.keys()) if (!rows.has(id)) lanes.remove(id, id)
+    for (const [id, row] of rows) {
+      lanes.add(id, id)
+      // It may be due at another time now.
+      if (waitMs === 0 && before.has(id) && !isSameData(before.get(id), row)) lanes.hurry(id)
+    }
+  })
+  signal.addEventListener('abort', unsubscribe)
+}

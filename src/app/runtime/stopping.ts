@@ -1,0 +1,12 @@
+/** Ends the background work of a binding together with its peer. */
+import type { Live } from '../../store/support/live.ts'
+
+/** A controller that also aborts when the peer has stopped. */
+export function endingWith(peer: { stopped(): Live<unknown> }): AbortController {
+  const ending = new AbortController()
+  const unsubscribe = peer.stopped().subscribe(reason => {
+    if (reason !== undefined) ending.abort()
+  })
+  ending.signal.addEventListener('abort', unsubscribe)
+  return ending
+}

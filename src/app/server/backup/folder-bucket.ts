@@ -1,0 +1,123 @@
+/** A backup in a folder on another disk. */
+import { open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { join, sep } from 'node:path'
+import { Readable } from 'node:stream'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Bucket, BucketObject } from '../../../store/support/bucket.ts'
+import { BucketCalls, isTransient, transientError } from '../../../store/support/bucket-calls.ts'
+import type { Attempt } from '../../../store/support/bucket-calls.ts'
+import { Slots } from '../../../store/support/slots.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { publishOnce } from '../../files/server/folder-tree.ts'
+import { deleteOldDrafts, unlessMissing, writeWhole } from '../../files/whole-file.ts'
+
+const listingsMax = 5
+/**
+ * A call to a network disk that hangs blocks one of the four threads that Node.js has for files, and
+ * cannot be cancelled. The other two stay free for the store.
+ */
+const threads = new Slots(2)
+/** A disk may have to spin up, and an early retry would only block the second thread. */
+const extraMs = 8000
+const transientCodes = /^E(IO|AGAIN|BUSY|INTR|STALE|TIMEDOUT|CONNRESET|HOSTDOWN)$/
+
+export function folderBucket(root: string): Bucket {
+  const calls = new BucketCalls(threads)
+  /** The folder is never made, because a disk that is not mounted would look like an empty backup. */
+  function inRoot<Result>(
+    work: (attempt: Attempt) => Promise<Result>,
+    sentBytes = 0
+  ): Promise<Result> {
+    const call = async (attempt: Attempt): Promise<Result> => {
+      try {
+        await stat(root)
+        attempt.signal.throwIfAborted()
+        return await work(attempt)
+      } catch (cause) {
+        const { code = '' } = cause as NodeJS.ErrnoException
+        throw transientCodes.test(code) ? transientError(reasonOf(cause), 'broken', cause) : cause
+      }
+    }
+    return calls.run(call, { sentBytes, extraMs }).catch((cause: unknown) => {
+      throw folderError(root, cause)
+    })
+  }
+  const write = (name: string, bytes: Uint8Array, publish: typeof publishOnce): Promise<void> =>
+    inRoot(() => writeWhole(root, join(root, name), Readable.from([bytes]), publish), bytes.length)
+  const read = (name: string): Promise<Buffer | undefined> =>
+    inRoot(attempt => bytesOf(join(root, name), attempt).catch(unlessMissing))
+  return {
+    location: root,
+    create: async (name, bytes) => {
+      await write(name, bytes, publishOnce)
+      return (await read(name))?.equals(bytes) === true
+    },
+    replace: (name, bytes) => write(name, bytes, rename),
+    read,
+    list: prefix => inRoot(({ progressed }) => objectsIn(root, prefix, progressed)),
+    delete: names =>
+      inRoot(async ({ signal, progressed }) => {
+        for (const name of names) {
+          await rm(join(root, name), { force: true })
+          signal.throwIfAborted()
+          progressed()
+        }
+        await deleteOldDrafts(root)
+      }),
+    folders: async prefix => {
+      const entries = await inRoot(() => readdir(join(root, prefix), { withFileTypes: true }))
+      return entries.filter(entry => !entry.isFile()).map(({ name }) => `${prefix}${name}/`)
+    },
+    close: () => calls.close()
+  }
+}
+
+/** Reads in parts, so that a large object on a slow disk does not count as silence. */
+async function bytesOf(path: string, { signal, progressed }: Attempt): Promise<Buffer> {
+  const parts: Buffer[] = []
+  for await (const part of (await open(path)).createReadStream({ highWaterMark: 2 ** 18 })) {
+    parts.push(part as Buffer)
+    signal.throwIfAborted()
+    progressed()
+  }
+  return Buffer.concat(parts)
+}
+
+async function objectsIn(
+  root: string,
+  prefix: string,
+  progressed: () => void,
+  attempt = 1
+): Promise<readonly BucketObject[]> {
+  const objects: BucketObject[] = []
+  const paths = await readdir(join(root, prefix), { recursive: true }).catch(unlessMissing)
+  for (const path of paths ?? []) {
+    const name = prefix + path.replaceAll(sep, '/')
+    const found = await stat(join(root, name)).catch(unlessMissing)
+    progressed()
+    // The pieces have been merged meanwhile, into an object that this listing may lack.
+    if (found === undefined && attempt < listingsMax)
+      return objectsIn(root, prefix, progressed, attempt + 1)
+    if (found?.isFile() === true)
+      objects.push({ name, storedAtMs: found.mtimeMs, isUnreadable: found.size === 0 })
+  }
+  return objects
+}
+
+function folderError(root: string, cause: unknown): StoreError {
+  const { code } = cause as NodeJS.ErrnoException
+  if (code === 'ENOSPC' || code === 'EDQUOT')
+    return new StoreError(
+      'ERR_QUOTA',
+      `The disk of ${root} is full. Make room there, but delete nothing of the backup. Consider a shorter retention.`,
+      { cause }
+    )
+  const message =
+    code === 'ENOENT'
+      ? `The folder ${root} is not there. Mount its disk. For a new backup, make the folder.`
+      : `${root} cannot be used: ${reasonOf(cause)}. Check its disk, and that this user may read and write it.`
+  return new StoreError('ERR_IO', message, {
+    cause,
+    details: isTransient(cause) ? cause.details : {}
+  })
+}

@@ -1,0 +1,12 @@
+/** What a monitor learns of the backup. Anybody may ask, so it names no bucket and no path. */
+import type { BackupStatus } from '../../../store/api/backup.ts'
+
+/** A backup that is still starting after this time cannot keep up. */
+const behindMsMax = 15 * 60_000
+
+export function backupHealth(status: BackupStatus | undefined): readonly [200 | 503, object] {
+  if (status === undefined) return [503, { state: 'off' }]
+  const { state, behindMs, problem } = status
+  const isGood = (state === 'ok' || state === 'starting') && behindMs < behindMsMax
+  return [isGood ? 200 : 503, { state, behindMs, code: problem?.code }]
+}

@@ -1,0 +1,164 @@
+/** The option `backup`, and the variables that stand in for it. */
+import { resolve, sep } from 'node:path'
+import {
+  streamTimesDefault,
+  type BackupSettings,
+  type Bucket
+} from '../../../store/support/bucket.ts'
+import { OptionReader } from '../../../store/support/option-reader.ts'
+import { S3Bucket } from '../../files/server/s3-bucket.ts'
+import { S3Keys, type S3Credentials } from '../../files/server/s3-keys.ts'
+import { folderBucket } from './folder-bucket.ts'
+import { s3Objects } from './s3-objects.ts'
+
+/** The option `backup` of `startServer`. */
+export interface BackupOptions {
+  /**
+   * A place that holds nothing else: `s3://BUCKET/FOLDER`, the URL of a bucket or of a folder in it,
+   * or the path of a folder on another disk.
+   * @default the variable `DYNAMESH_BACKUP`. Without it there is no backup
+   */
+  readonly to?: string | undefined
+  /**
+   * Encrypts the backup, which nobody can restore without it. `dynamesh secret` makes one.
+   * @default the variable `DYNAMESH_BACKUP_SECRET`, or else the option `key` or `DYNAMESH_KEY`
+   */
+  readonly secret?: string | undefined
+  /**
+   * Each moment of so many days can be restored.
+   * @default the variable `DYNAMESH_BACKUP_RETENTION_DAYS`, or 7
+   */
+  readonly retentionDays?: number | undefined
+  /**
+   * An edit is sent after this time, with all that have followed it.
+   * @default the variable `DYNAMESH_BACKUP_DELAY_MS`, or 1,500
+   */
+  readonly delayMs?: number | undefined
+  /**
+   * Another machine may take over when this one has been silent for so long. An idle app sends three
+   * requests in that time.
+   * @default the variable `DYNAMESH_BACKUP_TAKEOVER_MS`, or 45,000
+   */
+  readonly takeoverMs?: number | undefined
+  /** The region of the bucket. @default the variable `AWS_REGION`, or `'us-east-1'` */
+  readonly region?: string | undefined
+  /**
+   * The key for the bucket, or a function that gives the current one, as for `s3Storage`.
+   * @default the variables `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`
+   */
+  readonly credentials?:
+    | S3Credentials
+    | (() => S3Credentials | PromiseLike<S3Credentials>)
+    | undefined
+}
+
+export interface BackupSurroundings {
+  readonly variables: Readonly<Record<string, string | undefined>>
+  /** The folder that is backed up. */
+  readonly data: string
+  readonly key?: string | undefined
+}
+
+export type Variable = (name: string) => string | undefined
+
+const names = ['to', 'secret', 'retentionDays', 'delayMs', 'takeoverMs', 'region', 'credentials']
+const dayMs = 86_400_000
+/** The secret is not stretched, so it has to be random, and too long to guess. */
+const secretLengthMin = 24
+
+/** `undefined` if nothing asks for a backup. Throws `ERR_OPTIONS` with all problems. */
+export function backupSettingsOf(
+  given: unknown,
+  { variables, data, key }: BackupSurroundings
+): BackupSettings | undefined {
+  if (given === false) return undefined
+  const variable: Variable = name => variables[name]?.trim() || undefined
+  const options = typeof given === 'string' ? { to: given || undefined } : given
+  const reader = new OptionReader('backup options', options, names)
+  const to = reader.text('to', variable('DYNAMESH_BACKUP') ?? '', 4096)
+  reader.finish()
+  if (to === '') return undefined
+  const usual = variable('DYNAMESH_BACKUP_SECRET') ?? key ?? variable('DYNAMESH_KEY') ?? ''
+  const secret = reader.text('secret', usual, 4096).trim()
+  if (secret.length < secretLengthMin)
+    reader.problem(
+      'ERR_OPTIONS',
+      `DYNAMESH_BACKUP_SECRET must have the backup's secret, of at least ${secretLengthMin} ` +
+        'characters. For a new backup, "dynamesh secret" makes one. Keep a copy off this machine'
+    )
+  const number = (name: string, fallback: number, min: number, max: number): number => {
+    const upper = `DYNAMESH_BACKUP_${name.replace(/[A-Z]/, '_$&').toUpperCase()}`
+    const value = reader.get(name) ?? Number(variable(upper) ?? fallback)
+    if (typeof value === 'number' && value >= min && value <= max) return value
+    reader.problem('ERR_OPTIONS', `${name}, or ${upper}, must be a number in ${min}..${max}`)
+    return fallback
+  }
+  const times = {
+    retentionMs:
+      dayMs * number('retentionDays', streamTimesDefault.retentionMs / dayMs, 1e-5, 3660),
+    delayMs: number('delayMs', streamTimesDefault.delayMs, 10, 600_000),
+    takeoverMs: number('takeoverMs', streamTimesDefault.takeoverMs, 1000, 3_600_000)
+  }
+  const isUrl = /^[a-z][a-z\d+]+:/i.test(to)
+  const { bucket, asOptions } = isUrl ? inS3(to, reader, variable) : inFolder(to, reader, data)
+  reader.finish()
+  return { ...times, bucket, secret, asOptions: async () => ({ ...(await asOptions()), secret }) }
+}
+
+interface Place {
+  readonly bucket: Bucket
+  readonly asOptions: () => Promise<BackupOptions>
+}
+
+function inFolder(path: string, reader: OptionReader, data: string): Place {
+  const to = resolve(path)
+  if ((to + sep).startsWith(data + sep))
+    reader.problem('ERR_OPTIONS', `a backup in ${data} would be lost with it: name another disk`)
+  return { bucket: folderBucket(to), asOptions: async () => ({ to }) }
+}
+
+function inS3(given: string, reader: OptionReader, variable: Variable): Place {
+  const { to, location, region, keys } = s3PlaceOf(
+    given,
+    reader,
+    variable,
+    'DYNAMESH_BACKUP must be s3://BUCKET/FOLDER, the URL of a bucket without a password or a ' +
+      'query, or the path of a folder'
+  )
+  return {
+    bucket: s3Objects(new S3Bucket(to, region, keys), location),
+    asOptions: async () => ({ to, region, credentials: await keys.current() })
+  }
+}
+
+/** What the options leave out comes from the variables of AWS. `form` is the problem of a bad URL. */
+export function s3PlaceOf(
+  given: string,
+  reader: OptionReader,
+  variable: Variable,
+  form: string
+): { to: string; location: string; region: string; keys: S3Keys } {
+  const location = given.replace(/\/+$/, '')
+  const region = reader.text('region', variable('AWS_REGION') ?? 'us-east-1', 64)
+  const endpoint = variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL')
+  const service = endpoint?.replace(/\/+$/, '') ?? `https://s3.${region}.amazonaws.com`
+  const to = location.replace(/^s3:\/\/(?=[^/@]+(\/|$))/, () => `${service}/`)
+  // The URL is not quoted, since it may have a password.
+  if (!/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/.test(to) || !URL.canParse(to))
+    reader.problem('ERR_OPTIONS', form)
+  const credentials = reader.get('credentials') ?? {
+    accessKeyId: variable('AWS_ACCESS_KEY_ID'),
+    secretAccessKey: variable('AWS_SECRET_ACCESS_KEY'),
+    sessionToken: variable('AWS_SESSION_TOKEN')
+  }
+  const { accessKeyId, secretAccessKey } = credentials as Partial<S3Credentials>
+  if (typeof credentials !== 'function' && !(accessKeyId && secretAccessKey))
+    reader.problem(
+      'ERR_OPTIONS',
+      'the bucket needs a key, in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or in credentials'
+    )
+  const keys = new S3Keys(
+    typeof credentials === 'function' ? (credentials as () => unknown) : () => credentials
+  )
+  return { to, location, region, keys }
+}

@@ -1,0 +1,71 @@
+/** A backup in a bucket of S3. */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { Bucket, BucketObject } from '../../../store/support/bucket.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { textOf, timeOf, unexpected, type S3Bucket } from '../../files/server/s3-bucket.ts'
+
+/** By S3's code of an error. */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [/^NoSuchBucket/, 'The bucket does not exist. Create it, or correct DYNAMESH_BACKUP.'],
+  [/^(InvalidAccessKeyId|SignatureD)/, 'Check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.'],
+  [/^AccessDenied/, 'Allow the key to list the bucket, and to get, put and delete its objects.'],
+  [/Token/, 'The key has ended. Give the option backup a function credentials, which renews it.'],
+  [/Redirect|^AuthorizationHeader|Region/, "Set AWS_REGION to the bucket's region."],
+  [
+    /Full|Quota/,
+    'The bucket is full. Make room there, but delete nothing of the backup. Consider a shorter retention.'
+  ],
+  [
+    /^InvalidObjectState/,
+    'The object is archived. Restore it at the provider, and remove the lifecycle rule.'
+  ],
+  [/^(SlowDown|TooManyRequests)/, 'The provider throttles the requests. Check its limits.'],
+  [/^RequestTimeTooSkewed/, "Set this machine's clock."],
+  [/^NotImplemented/, 'Use a bucket that has conditional writes (If-None-Match).']
+]
+
+/** S3 lists an object of these storage classes, and refuses to read it. */
+const archives = new Set<unknown>(['GLACIER', 'DEEP_ARCHIVE'])
+
+export function s3Objects(s3: S3Bucket, location: string): Bucket {
+  const explain = (error: unknown): never => {
+    throw bucketError(location, error)
+  }
+  async function list(prefix: string): Promise<readonly BucketObject[]> {
+    const objects: BucketObject[] = []
+    for await (const object of s3.list(prefix, 'Contents'))
+      objects.push({
+        name: s3.keyOf(object),
+        storedAtMs: timeOf(object, 'LastModified'),
+        isUnreadable: archives.has(textOf(object, 'StorageClass')) || textOf(object, 'Size') === '0'
+      })
+    return objects
+  }
+  return {
+    location,
+    create: (name, bytes) => s3.put(name, bytes, { 'if-none-match': '*' }).catch(explain),
+    replace: async (name, bytes) => {
+      if (await s3.put(name, bytes).catch(explain)) return
+      explain(unexpected({ method: 'PUT', status: 412, text: '' }))
+    },
+    read: name => s3.whole(name).catch(explain),
+    list: prefix => list(prefix).catch(explain),
+    delete: names => s3.deleteAll(names).catch(explain),
+    folders: prefix => s3.folders(prefix).catch(explain),
+    close: () => s3.close()
+  }
+}
+
+function bucketError(location: string, cause: unknown): StoreError {
+  const details = isStoreError(cause) ? cause.details : {}
+  const { status, s3Code = '' } = details as { readonly status?: number; readonly s3Code?: string }
+  const [, advice = 'Check DYNAMESH_BACKUP, the key, the network, and that the service runs.'] =
+    ADVICE.find(([codes]) => codes.test(s3Code)) ?? []
+  let root = cause
+  while (root instanceof Error && root.cause !== undefined) root = root.cause
+  const fact =
+    status === undefined ? `cannot be reached (${reasonOf(root)})` : `answers ${status} ${s3Code}`
+  // That is no outage: the app would never get a backup.
+  const code = status === 501 ? 'ERR_CONFIG' : 'ERR_IO'
+  return new StoreError(code, `${location} ${fact.trim()}. ${advice}`, { cause, details })
+}

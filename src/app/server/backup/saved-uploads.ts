@@ -1,0 +1,35 @@
+/** Tells the backup of each change in the folder of uploads. */
+import { arrivalsFolder, marksFolder, type FileStorage } from '../../files/server/file-storage.ts'
+import { asMade } from '../../files/server/wrapped-storage.ts'
+
+/** Paths are below the folder of uploads. Neither call rejects. */
+export interface UploadsBackup {
+  /** Resolves when the next piece has what has become of these paths. */
+  changed(paths: readonly string[]): Promise<void>
+  /** Resolves when the bucket has this file, or counts as away. */
+  saved(path: string): Promise<void>
+}
+
+/** The handler asks `has` before it tells a device that its upload is stored. */
+export function withBackup(storage: FileStorage, backup: UploadsBackup | undefined): FileStorage {
+  const { extended } = storage
+  if (backup === undefined || extended?.arrivals === undefined) return storage
+  const { arrivals } = extended
+  return asMade({
+    ...storage,
+    has: async path => (await storage.has(path)) && backup.saved(path).then(() => true),
+    extended: {
+      ...extended,
+      copy: (from, to) => extended.copy(from, to).then(() => backup.saved(to)),
+      delete: async path => {
+        await extended.delete(path)
+        await backup.changed([`${marksFolder}/${path}`, path, `${arrivalsFolder}/${path}`])
+      },
+      arrivals: {
+        ...arrivals,
+        add: path =>
+          arrivals.add(path).then(() => void backup.changed([`${arrivalsFolder}/${path}`]))
+      }
+    }
+  })
+}

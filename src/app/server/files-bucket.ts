@@ -1,0 +1,127 @@
+/** The variable `DYNAMESH_FILES`, which keeps the uploads in a bucket that all machines reach. */
+import { openAsBlob } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { BucketCalls } from '../../store/support/bucket-calls.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { reasonOf } from '../../store/support/text.ts'
+import { s3PlaceOf, type Variable } from './backup/options.ts'
+import type { UploadsBackup } from './backup/saved-uploads.ts'
+import { arrivalsFolder, marksFolder } from '../files/server/file-storage.ts'
+import type { FileStorage, StoredFile } from '../files/server/file-storage.ts'
+import { filesIn } from '../files/server/folder-tree.ts'
+import { S3Bucket } from '../files/server/s3-bucket.ts'
+import { s3Storage } from '../files/server/s3-storage.ts'
+import { S3Trash } from '../files/server/s3-trash.ts'
+import { fetchOnce } from '../files/server/s3-transport.ts'
+
+const movesMax = 16
+const pruneEveryMs = 3_600_000
+
+export interface FilesBucket extends FileStorage {
+  readonly trash: S3Trash
+  /** With these, a command on this machine opens the same bucket. */
+  readonly variables: Readonly<Record<string, string | undefined>>
+}
+
+/** `undefined` without the variable. Throws `ERR_OPTIONS`. */
+export function filesBucketOf(variable: Variable, backup = ''): FilesBucket | undefined {
+  const given = variable('DYNAMESH_FILES')
+  if (given === undefined) return undefined
+  const reader = new OptionReader('variables for files', {}, [])
+  const { to, location, region, keys } = s3PlaceOf(
+    given,
+    reader,
+    variable,
+    'DYNAMESH_FILES must be s3://BUCKET/FOLDER, or the URL of a bucket without a password or a query'
+  )
+  if (`${location}/`.startsWith(`${backup}/`) || backup.startsWith(`${location}/`))
+    reader.problem('ERR_OPTIONS', 'DYNAMESH_FILES and the backup each need a folder of their own')
+  reader.finish()
+  const storage = s3Storage({ bucketUrl: to, region, credentials: () => keys.current() })
+  const trash = new S3Trash(new S3Bucket(to, region, keys))
+  const ofKey = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map(
+    name => [name, variable(name)] as const
+  )
+  const variables = { DYNAMESH_FILES: to, AWS_REGION: region, ...Object.fromEntries(ofKey) }
+  return { ...trash.around(storage, backup !== ''), trash, variables }
+}
+
+/** Runs until the signal aborts, and never rejects. */
+export async function keepPruning(
+  { trash }: FilesBucket,
+  retentionMs: number,
+  signal: AbortSignal,
+  warn: (message: string) => void
+): Promise<void> {
+  while (!signal.aborted) {
+    await trash.prune(retentionMs, signal).catch((error: unknown) => {
+      if (!signal.aborted)
+        warn(`Deleted files cannot be pruned from DYNAMESH_FILES for now. ${reasonOf(error)}`)
+    })
+    await pause(realSurroundings, Math.min(pruneEveryMs, Math.ceil(retentionMs)), signal)
+  }
+}
+
+/** A file leaves the folder only once the bucket has it, so a start that is cut off is repeated. */
+export async function moveUploads(
+  folder: string,
+  bucket: FileStorage,
+  backup: UploadsBackup | undefined,
+  warn: (message: string) => void
+): Promise<void> {
+  const calls = new BucketCalls()
+  let hasBegun = false
+  async function move(below: string, send: (file: StoredFile) => unknown): Promise<void> {
+    const files = filesIn(join(folder, below), {})
+    const work = async (): Promise<void> => {
+      for await (const file of files) {
+        if (!hasBegun) warn(`Moving the files of ${folder} into the bucket. The app starts then.`)
+        hasBegun = true
+        await send(file)
+        await rm(join(folder, below, file.path))
+        await backup?.changed([below + file.path])
+      }
+    }
+    for (const result of await Promise.allSettled(Array.from({ length: movesMax }, work)))
+      if (result.status === 'rejected') throw notMovedError(folder, result.reason)
+  }
+  await move(`${marksFolder}/`, ({ path }) => bucket.extended?.delete(path))
+  await move('', file => upload(folder, file, bucket, calls))
+  await move(`${arrivalsFolder}/`, ({ path }) => bucket.extended?.arrivals?.add(path))
+  for (const unfinished of ['.drafts', '.parts'])
+    await rm(join(folder, unfinished), { recursive: true, force: true })
+}
+
+async function upload(
+  folder: string,
+  file: StoredFile,
+  bucket: FileStorage,
+  calls: BucketCalls
+): Promise<void> {
+  const { path, bytes } = file
+  // The folder may be from an old backup.
+  if (await bucket.extended?.isDeleted(path)) return
+  const target = bucket.upload
+  if (!('sign' in target)) throw new Error('The storage is no bucket.')
+  const body = await openAsBlob(join(folder, path))
+  const answer = await calls.run(
+    async attempt => {
+      const { url, headers } = await target.sign({ path, bytes, hash: '' })
+      return fetchOnce(url, { method: 'PUT', headers, body }, attempt)
+    },
+    { sentBytes: bytes }
+  )
+  await answer.body?.cancel()
+  if (!(await bucket.has(path))) throw new Error(`It answers with status ${answer.status}.`)
+}
+
+const notMovedError = (folder: string, cause: unknown): StoreError =>
+  new StoreError(
+    'ERR_IO',
+    `The bucket does not take the files of ${folder}. None is lost. Check DYNAMESH_FILES and the ` +
+      `rights of AWS_ACCESS_KEY_ID, and start again. ${reasonOf(cause)}`,
+    { cause }
+  )

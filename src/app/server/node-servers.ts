@@ -1,0 +1,155 @@
+/** Takes requests and WebSockets from servers of `node:http`, which go on serving everything else. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { meshPath } from '../session/mesh-paths.ts'
+import { outwaitBalancer } from './balancer.ts'
+
+export interface Takers {
+  readonly isBehindBalancer: boolean
+  readonly isOwnPath: (path: string) => boolean
+  readonly request: (request: IncomingMessage, response: ServerResponse) => void
+  readonly webSocket: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+  readonly stop: () => Promise<void>
+}
+
+const finishedResponses = 'http.server.response.finish'
+const socketListenersMax = 20
+
+export class NodeServers {
+  readonly #takers: Takers
+  /** For each server, whether its plain requests are taken too. */
+  readonly #servers = new WeakMap<Server, boolean>()
+  readonly #sockets = new Set<Duplex>()
+  /** The open servers of frameworks, which were found by their requests. */
+  readonly #found = new Set<Server>()
+  /** The hosts for which an answer of the handler is on its way out. */
+  readonly #expected = new RecentMap<string, true>(64)
+  #isClosed = false
+
+  constructor(takers: Takers) {
+    this.#takers = takers
+    subscribe(finishedResponses, this.#finished)
+  }
+
+  attach(server: Server): void {
+    this.#takeWebSockets(server)
+    this.#servers.set(server, true)
+    this.#found.delete(server)
+  }
+
+  /**
+   * Next.js and SvelteKit give a route neither a WebSocket nor their server. But a peer asks for the
+   * list of peers before each WebSocket, and Node.js tells which server has sent an answer.
+   */
+  findServerOf({ headers, url }: Request): void {
+    this.#expected.set(headers.get('host') ?? new URL(url).host, true)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    unsubscribe(finishedResponses, this.#finished)
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  readonly #finished = (message: unknown): void => {
+    const { request, server } = message as { request: IncomingMessage; server: Server }
+    const { host = '' } = request.headers
+    if (!this.#takers.isOwnPath(pathOf(request)) || !this.#expected.take(host)) return
+    if (!this.#servers.has(server)) this.#found.add(server)
+    this.#takeWebSockets(server)
+  }
+
+  /**
+   * A listener could not keep a request from the other listeners, and that of Next.js or Vite would
+   * answer it too. So this goes before all of them, also before those that are added later.
+   */
+  #takeWebSockets(server: Server): void {
+    if (this.#servers.has(server)) return
+    this.#servers.set(server, false)
+    const [emit, close] = [server.emit.bind(server), server.close.bind(server)]
+    const sockets = new Set<Duplex>()
+    server.emit = (event: string, ...rest: unknown[]): boolean => {
+      if (event !== 'request' && event !== 'upgrade') return emit(event, ...rest)
+      const request = rest[0] as IncomingMessage
+      const path = pathOf(request)
+      if (event === 'upgrade' && isMeshPath(path))
+        this.#pass(request, rest[1] as Duplex, rest[2] as Buffer, sockets)
+      else if (event === 'request' && this.#servers.get(server) && this.#takers.isOwnPath(path))
+        this.#takers.request(request, rest[1] as ServerResponse)
+      else return emit(event, ...rest)
+      return true
+    }
+    listenForWebSockets(server)
+    const endOutwaiting = this.#takers.isBehindBalancer ? outwaitBalancer(server) : undefined
+    server.close = callback => {
+      // A connection that is busy now would keep the server open for all that time.
+      endOutwaiting?.()
+      if (this.#found.delete(server) && this.#found.size === 0) {
+        const closed = new Promise<Error | undefined>(resolve => void close(resolve))
+        void this.#stopWith(server, closed, callback)
+        return server
+      }
+      // The server would wait for its WebSockets for ever.
+      for (const socket of sockets) socket.destroy()
+      return close(callback)
+    }
+  }
+
+  /** On SIGTERM, `next start` closes its server and then exits, and tells the app of neither. */
+  async #stopWith(
+    server: Server,
+    closed: Promise<Error | undefined>,
+    tellClosed: ((error?: Error) => void) | undefined
+  ): Promise<void> {
+    await this.#takers.stop().catch(() => undefined)
+    // A device would keep a connection busy with its attempts to come back.
+    server.closeIdleConnections()
+    tellClosed?.(await closed)
+  }
+
+  #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {
+    if (this.#isClosed) return refuse(socket, '503 Service Unavailable')
+    // With TLS, passing a socket on takes one listener more than Node.js allows without a warning.
+    socket.setMaxListeners(socketListenersMax)
+    for (const sockets of [this.#sockets, ofServer]) {
+      sockets.add(socket)
+      socket.once('close', () => sockets.delete(socket))
+    }
+    this.#takers.webSocket(request, socket, head)
+  }
+}
+
+/** Express and Vite take the path of a mount off the URL, and keep the whole one. */
+function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): string {
+  return (request.originalUrl ?? request.url ?? '').split('?', 1).join()
+}
+
+/**
+ * Node.js tells of an upgrade only if somebody listens, but then of each. Java's client offers
+ * HTTP/2 by an upgrade with every request, and the app must go on answering those as plain ones.
+ * Node.js has the callback for that since 22.21.
+ */
+function listenForWebSockets(
+  server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean }
+): void {
+  if (server.listeners('upgrade').includes(refuseIfAlone)) return
+  server.on('upgrade', refuseIfAlone)
+  const shouldUpgrade = server.shouldUpgradeCallback?.bind(server)
+  server.shouldUpgradeCallback = request =>
+    isMeshPath(pathOf(request))
+      ? request.headers.upgrade?.toLowerCase() === 'websocket'
+      : server.listenerCount('upgrade') > 1 && shouldUpgrade?.(request) !== false
+}
+
+const isMeshPath = (path: string): boolean => path.replace(/\/$/, '') === meshPath
+
+function refuseIfAlone(this: Server, _request: IncomingMessage, socket: Duplex): void {
+  if (this.listenerCount('upgrade') === 1) refuse(socket, '400 Bad Request')
+}
+
+function refuse(socket: Duplex, status: string): void {
+  socket.on('error', () => socket.destroy())
+  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => socket.destroy())
+}

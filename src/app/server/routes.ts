@@ -1,0 +1,145 @@
+/** The routes below `/mesh`. Those of sessions and of files are their handlers'. */
+import {
+  healthPath,
+  knownData,
+  knownDataHeader,
+  knownSinceHeader,
+  meshPath,
+  peerListPath
+} from '../session/mesh-paths.ts'
+import { backupHealth } from './backup/health.ts'
+import { sharingHeaders } from '../http/origins.ts'
+import type { Rules } from './rules.ts'
+import type { Settings } from './settings.ts'
+import type { AppBackup } from './types.ts'
+
+export interface RouteParts {
+  readonly settings: Settings
+  readonly peerId: string
+  readonly authority: string
+  readonly keyMadeAtMs?: number | undefined
+  readonly takesAllDevices: boolean
+  readonly backup: AppBackup | undefined
+  readonly rules: () => Rules
+  readonly isReady: () => boolean
+  readonly tabWaitMs: () => number
+  readonly isHealthy: () => boolean
+  readonly state: () => 'ok' | 'stopping' | 'stopped'
+}
+
+const uncached = { 'cache-control': 'no-store' }
+export const peerListHeaders: Readonly<Record<string, string>> = {
+  ...uncached,
+  'content-type': 'application/json',
+  'access-control-allow-origin': '*'
+}
+/** So long the list of peers tells devices that a WebSocket has come without its upgrade. */
+const missedUpgradeMs = 60_000
+
+const notReady =
+  'This machine reaches no other, or is still catching up. Check DYNAMESH_MACHINES and the ' +
+  'firewall. If the others are lost for good, take them out with "dynamesh evict".'
+
+const healthAnswer = (state: string): Response =>
+  new Response(`${state}\n`, { status: state === 'ok' ? 200 : 503, headers: uncached })
+
+const isBelow = (path: string, mount: string): boolean =>
+  `${path}/`.startsWith(mount.replace(/\/*$/, '/'))
+
+export class Routes {
+  readonly #parts: RouteParts
+  #missedUpgradeAtMs = -Infinity
+
+  constructor(parts: RouteParts) {
+    this.#parts = parts
+  }
+
+  readonly isOwnPath = (path: string): boolean =>
+    [meshPath, ...Object.values(this.#parts.rules().paths)].some(mount => isBelow(path, mount))
+
+  readonly handle = async (request: Request, extra: unknown): Promise<Response> => {
+    const { pathname } = new URL(request.url)
+    const { sessions, files, paths, origins } = this.#parts.rules()
+    const state = this.#parts.state()
+    const fail = (status: number, code: string, message: string): Response =>
+      Response.json(
+        { error: { code, message } },
+        { status, headers: { ...uncached, ...sharingHeaders(request, origins) } }
+      )
+    if (pathname === healthPath || pathname === `${healthPath}/ready`) {
+      if (state !== 'ok') return healthAnswer(state)
+      // This looks at every connection, so no other route asks.
+      if (!this.#parts.isHealthy()) return healthAnswer('unhealthy')
+      return healthAnswer(pathname === healthPath || this.#parts.isReady() ? 'ok' : notReady)
+    }
+    if (pathname === `${healthPath}/backup`) {
+      const [status, health] = backupHealth(this.#parts.backup?.status())
+      return Response.json(health, { status, headers: uncached })
+    }
+    if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
+    if (pathname === peerListPath)
+      return new Response(this.peerList(), { headers: peerListHeaders })
+    if (this.#knowsOtherData(request))
+      return fail(
+        503,
+        'ERR_STORE_CLUSTER',
+        'The server has lost the data that this device knows, and has to be restored. Your work stays on this device until then.'
+      )
+    if (isBelow(pathname, paths.files)) return files(request, extra)
+    if (isBelow(pathname, paths.sessions))
+      return this.#withCluster(request, await sessions(request, extra))
+    if (request.headers.has('sec-websocket-key')) this.#missedUpgrade(request)
+    return fail(
+      404,
+      'ERR_USAGE',
+      `This is no route of dynamesh. Pass it whole URLs below ${meshPath}.`
+    )
+  }
+
+  /** It names this peer and no address, so a device dials the URL that it has asked. */
+  readonly peerList = (): string => {
+    const missesUpgrades = performance.now() - this.#missedUpgradeAtMs < missedUpgradeMs
+    return JSON.stringify({
+      join: [`/p2p/${this.#parts.peerId}`],
+      ...(missesUpgrades && { missesUpgrades }),
+      waitMs: this.#parts.tabWaitMs() || undefined
+    })
+  }
+
+  /** A page need not know the cluster's name. */
+  async #withCluster({ method }: Request, response: Response): Promise<Response> {
+    if (method !== 'GET' || response.status !== 200) return response
+    const account = (await response.json()) as object
+    const { settings, keyMadeAtMs } = this.#parts
+    return Response.json({ ...account, cluster: settings.cluster, keyMadeAtMs }, response)
+  }
+
+  #knowsOtherData({ headers }: Request): boolean {
+    const { authority, keyMadeAtMs = 0, takesAllDevices, settings } = this.#parts
+    const { cluster, folder, logger } = settings
+    const known = headers.get(knownDataHeader) ?? ''
+    // The data of another cluster is that of another app, which once ran at the same address.
+    const isOfThisApp = known.startsWith(knownData(cluster, ''))
+    if (takesAllDevices || !isOfThisApp || known === knownData(cluster, authority)) return false
+    // A key without a time was made by an earlier release, and so before any that has one.
+    if (Number(headers.get(knownSinceHeader)) > keyMadeAtMs) return false
+    logger.warn(
+      `A browser says that it has data of this app from before the key in ${folder} was made. It ` +
+        'is kept away, with its unsent work. If the volume is lost, restore a backup. To give the ' +
+        'earlier data up, start once with DYNAMESH_START_ANEW=1.'
+    )
+    return true
+  }
+
+  #missedUpgrade({ headers }: Request): void {
+    if (headers.has('upgrade') && /upgrade/i.test(headers.get('connection') ?? ''))
+      return this.#parts.settings.logger.warn(
+        'A request for a WebSocket has reached mesh.handle, which cannot take it. dynamesh needs a ' +
+          'server of node:http, also on Bun and Deno: make one, and pass it to mesh.attach.'
+      )
+    this.#missedUpgradeAtMs = performance.now()
+    this.#parts.settings.logger.warn(
+      `A request for a WebSocket has come without its upgrade. Let your proxy pass on the headers Upgrade and Connection for ${meshPath}/.`
+    )
+  }
+}

@@ -1,0 +1,116 @@
+/** The parts of a back end that run the app's code. An edit in development replaces them all. */
+import type { Peer } from '../../store/api/peer.ts'
+import { serveActions } from '../actions/calls.ts'
+import type { ActionServer } from '../actions/types.ts'
+import { withBackup, type UploadsBackup } from './backup/saved-uploads.ts'
+import { segmentOf, unfolded } from '../files/reference.ts'
+import { folderStorage } from '../files/server/folder-storage.ts'
+import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
+import type { HttpLogin } from '../http/options.ts'
+import { startBackground, type Background } from '../jobs/background.ts'
+import { declaredIn } from '../jobs/declarations.ts'
+import { sessionHandlerOn, type SessionHandler, type Signer } from '../session/handler.ts'
+import { filesPath, sessionPath } from '../session/mesh-paths.ts'
+import type { NamesUnder } from '../members/erasing.ts'
+import { listOf } from '../model/ids.ts'
+import type { AppRules } from '../model/rules.ts'
+import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
+import type { UserServer } from '../members/erasure-types.ts'
+import { serveUsersOn } from '../erasure/user-server.ts'
+import type { ServerOptions } from './types.ts'
+
+export type AnyServerOptions = ServerOptions<unknown, AppRules | undefined>
+
+/** What the rules need of their platform. */
+export interface RulesHost extends Signer {
+  readonly namesUnder: NamesUnder
+}
+
+export interface Rules {
+  readonly sessions: SessionHandler<unknown>
+  readonly files: FilesHandler<unknown>
+  readonly teams: InnerTeamServer | undefined
+  readonly users: UserServer
+  readonly actions: ActionServer | undefined
+  readonly background: Background
+  readonly origins: readonly string[]
+  readonly paths: { readonly sessions: string; readonly files: string }
+}
+
+export function startRules(
+  host: RulesHost,
+  {
+    peer,
+    key,
+    uploads,
+    backup
+  }: {
+    readonly peer: Peer
+    readonly key: string
+    readonly uploads: string
+    readonly backup?: { readonly uploads: UploadsBackup | undefined } | undefined
+  },
+  options: AnyServerOptions
+): Rules {
+  const { origins, onError, onErase, model, teams: declared = model } = options
+  const work = declaredIn(options, declared)
+  const paths = {
+    sessions: options.session?.path ?? sessionPath,
+    files: options.files?.path ?? filesPath
+  }
+
+  async function login(request: Request, extra: unknown): Promise<HttpLogin | undefined> {
+    const who = await options.login(request, extra)
+    if (!who) return undefined
+    // A result of another shape is left to the checks of the handlers.
+    if (typeof who.user !== 'string') return who as HttpLogin
+    const { user, grants = [] } = who
+    // This route only says who is logged in.
+    if (new URL(request.url).pathname === paths.sessions) return { ...who, grants }
+    const ofFile = teamsOfFile(request, paths.files)
+    return { ...who, grants: (await teams?.grantsOf(user, grants, ofFile)) ?? grants }
+  }
+
+  const shared = { origins, onError }
+  const sessions = sessionHandlerOn(host, {
+    ...options.session,
+    ...shared,
+    path: paths.sessions,
+    peer,
+    key,
+    login
+  })
+  const files = filesHandler({
+    ...options.files,
+    ...shared,
+    // A role that may delete an entry may delete its photo.
+    mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
+    path: paths.files,
+    storage: options.files?.storage ?? withBackup(folderStorage(uploads), backup?.uploads),
+    login: sessions.login
+  })
+  const teams =
+    declared &&
+    serveTeamsOn(host.namesUnder, peer, declared, { renew: sessions.renew, files, onError })
+  const users = serveUsersOn(host.namesUnder, peer, { sessions, files, teams, onErase, onError })
+  try {
+    // The actions come last, so that none is running if an option above is refused.
+    const own = options.actions?.(peer, teams as never)
+    const definitions = teams === undefined ? own : { ...own, ...teams.actions }
+    const actions = definitions && serveActions(peer, definitions, { onError })
+    const background = startBackground({ peer, teams, namesUnder: host.namesUnder, onError }, work)
+    return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
+  } catch (error) {
+    teams?.stop()
+    users.stop()
+    throw error
+  }
+}
+
+/** A request for a file names its groups. So a photo costs the reads of one team, and not of all. */
+function teamsOfFile({ url }: Request, filesAt: string): ((team: string) => boolean) | undefined {
+  if (!new URL(url).pathname.startsWith(`${filesAt}/`)) return undefined
+  // A copy names its source in the query, where a slash is escaped.
+  const path = unfolded(url.replaceAll(/%2f/gi, '/'))
+  return team => path.includes(segmentOf(listOf('', team), 'group'))
+}

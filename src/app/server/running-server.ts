@@ -1,0 +1,206 @@
+/** A back end from its start to its stop: the store, the app's rules, and the routes to both. */
+import { createHmac } from 'node:crypto'
+import type { IncomingMessage, Server } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { checkWrites } from '../../store/peer/operations/write-check.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import type { UploadsBackup } from './backup/saved-uploads.ts'
+import { nodejsListener } from '../http/nodejs-listener.ts'
+import type { AppRules } from '../model/rules.ts'
+import { peerListPath } from '../session/mesh-paths.ts'
+import { drainMsMin, drainMsOf } from './balancer.ts'
+import { NodeServers } from './node-servers.ts'
+import { fromOtherMachines } from './other-machines.ts'
+import { peerListHeaders, Routes } from './routes.ts'
+import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
+import type { Settings } from './settings.ts'
+import type { AppBackup, AppServer } from './types.ts'
+
+/** The peer of the app, on its folder. */
+export interface Store {
+  readonly peer: Peer
+  readonly key: string
+  readonly authority: string
+  readonly keyMadeAtMs?: number | undefined
+  /** False while the folder may have taken the place of a lost volume. */
+  readonly takesAllDevices: boolean
+  readonly uploads: string
+  readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined
+  isHealthy(): boolean
+  /** False while it lacks its data, or reaches none of the other servers. */
+  isReady(): boolean
+  /** Counts a tab that is about to connect, and says how long it should let others go first. */
+  tabWaitMs(): number
+  paceImportsBy(backlog: () => number): void
+  passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
+  close(): Promise<void>
+}
+
+/** The next process of a deploy waits 30 seconds for the folder. */
+const actionsEndMs = 20_000
+
+export class RunningServer {
+  readonly app: AppServer<unknown, AppRules | undefined>
+  readonly #host: RulesHost
+  readonly #store: Store
+  readonly #servers: NodeServers
+  #rules: Rules
+  /** Resolves when the actions of all replaced rules have ended. */
+  #earlierActions: Promise<unknown> = Promise.resolve()
+  #stopping: Promise<void> | undefined
+  #isStopped = false
+  #readinessAskedAtMs = -Infinity
+
+  constructor(host: RulesHost, store: Store, settings: Settings, options: AnyServerOptions) {
+    const { peer, authority, keyMadeAtMs, takesAllDevices, backup } = store
+    this.#host = host
+    this.#store = store
+    this.#rules = startRules(host, store, options)
+    const rules = (): Rules => this.#rules
+    const { handle, isOwnPath, peerList } = new Routes({
+      settings,
+      peerId: peer.peerId,
+      authority,
+      keyMadeAtMs,
+      takesAllDevices,
+      backup,
+      rules,
+      isHealthy: () => store.isHealthy(),
+      isReady: () => {
+        this.#readinessAskedAtMs = realSurroundings.monotonicMs()
+        return store.isReady()
+      },
+      tabWaitMs: () => store.tabWaitMs(),
+      state: () => this.#state()
+    })
+    const listener = nodejsListener<IncomingMessage>(handle)
+    this.#servers = new NodeServers({
+      isBehindBalancer: settings.machines.length + settings.proxies.length > 0,
+      isOwnPath,
+      request: (request, response) => {
+        // After a deploy all tabs ask for this at once. A `Request` and a `Response` cost most of it.
+        if (request.method === 'GET' && request.url === peerListPath && !this.#isStopped)
+          response.writeHead(200, peerListHeaders).end(peerList())
+        else listener(request, response)
+      },
+      webSocket: (...upgrade) => store.passWebSocket(...upgrade),
+      stop: () => this.app.stop()
+    })
+    this.app = {
+      peer,
+      backup: backup && { status: backup.status, metrics: backup.metrics },
+      get files() {
+        return rules().files
+      },
+      get teams() {
+        return rules().teams
+      },
+      get users() {
+        return rules().users
+      },
+      get actions() {
+        return rules().actions
+      },
+      jobs: {
+        start: (...job) => rules().background.jobs.start(...job),
+        metrics: () => rules().background.jobs.metrics()
+      },
+      handle: async (request, extra) => {
+        const response = await handle(request, extra)
+        this.#servers.findServerOf(request)
+        return response
+      },
+      attach: server => this.#servers.attach(checkedServer(server)),
+      fromOtherMachines: request => fromOtherMachines(settings.machines, request),
+      login: (request, extra) => rules().sessions.login(request, extra),
+      renew: user => rules().sessions.renew(user),
+      secretFor: purpose => secretOf(store.key, purpose),
+      stop: () => (this.#stopping ??= this.#stop(settings))
+    }
+    store.paceImportsBy(() => this.app.jobs.metrics()['jobs.waiting'] ?? 0)
+    this.#stopWithPeer(settings)
+  }
+
+  /** There from the call of `stop` on. */
+  get stopping(): Promise<void> | undefined {
+    return this.#stopping
+  }
+
+  /** If the new rules are refused, the old ones go on. */
+  replaceRules(options: AnyServerOptions): void {
+    const { actions, background, teams, users } = this.#rules
+    try {
+      this.#rules = startRules(this.#host, this.#store, options)
+    } finally {
+      checkWrites(this.#store.peer, this.#rules.teams?.enforcement.judge)
+    }
+    teams?.stop()
+    users.stop()
+    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
+    this.#earlierActions = ending.then(() => {})
+  }
+
+  #state(): 'ok' | 'stopping' | 'stopped' {
+    if (this.#stopping !== undefined) return this.#isStopped ? 'stopped' : 'stopping'
+    return 'ok'
+  }
+
+  /** Devices stay connected while the actions end, so that they get the answers. */
+  async #stop({ machines }: Settings): Promise<void> {
+    const ended = new AbortController()
+    let drained: Promise<unknown> | undefined
+    if (machines.length > 0 && this.#store.isReady()) {
+      const drainMs = drainMsOf(realSurroundings.monotonicMs() - this.#readinessAskedAtMs)
+      // The actions end during the rest of the drain, so that a stop fits into 30 seconds.
+      drained = pause(realSurroundings, drainMs, ended.signal)
+      await pause(realSurroundings, drainMsMin, ended.signal)
+    }
+    const { actions, background } = this.#rules
+    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
+    void Promise.all([ending, drained]).then(() => ended.abort())
+    await pause(realSurroundings, actionsEndMs, ended.signal)
+    this.#isStopped = true
+    this.#rules.teams?.stop()
+    this.#rules.users.stop()
+    await this.#rules.teams?.enforcement.stop()
+    try {
+      await this.#store.close()
+    } finally {
+      this.#servers.close()
+    }
+  }
+
+  #stopWithPeer({ folder, logger }: Settings): void {
+    const { peer } = this.#store
+    // The peer would go on with an empty store, and tell devices that their lists are empty.
+    peer.addEventListener('storage:lost', ({ detail }) => {
+      if (detail.code !== 'ERR_STORE_EVICTED') return
+      logger.warn(`${folder} was deleted or unmounted. Mount it or restore it, and start again.`)
+      peer.stop().catch(() => undefined)
+    })
+    peer.stopped().subscribe(reason => {
+      if (reason === undefined || this.#stopping !== undefined) return
+      if (reason.code !== 'ERR_CLOSED') logger.warn(`The store has stopped: ${reason.message}`)
+      this.app.stop().catch(() => undefined)
+    })
+  }
+}
+
+/** The key may come from a file with a line break on one machine, and from a variable on another. */
+function secretOf(key: string, purpose: string): string {
+  if (typeof purpose !== 'string' || purpose === '')
+    throw new StoreError('ERR_OPTIONS', "secretFor needs a purpose, such as 'accounts'.")
+  return createHmac('sha256', bareToken(key)).update(`secret of an app: ${purpose}`).digest('hex')
+}
+
+function checkedServer(server: Server): Server {
+  if (typeof (Object(server) as Partial<Server>).close === 'function' && 'listeners' in server)
+    return server
+  throw new StoreError(
+    'ERR_USAGE',
+    'attach takes a server of node:http, such as the result of app.listen() in Express, app.server in Fastify, or serve(app) in Hono.'
+  )
+}

@@ -1,0 +1,153 @@
+/** Checks the options of `startServer`, and fills them in from the environment. */
+import { resolve } from 'node:path'
+import process from 'node:process'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { BackupSettings } from '../../store/support/bucket.ts'
+import { printable } from '../../store/support/escape.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { backgroundOptions } from '../jobs/declarations.ts'
+import { backupSettingsOf } from './backup/options.ts'
+import { meshPath } from '../session/mesh-paths.ts'
+import { declaredRules } from '../model/rules.ts'
+import { filesBucketOf, type FilesBucket } from './files-bucket.ts'
+import type { AnyServerOptions } from './rules.ts'
+
+type Logger = NonNullable<PeerOptions['logger']>
+
+/** What cannot change while the server runs. */
+export interface Settings {
+  readonly folder: string
+  readonly cluster: string
+  readonly key: string | undefined
+  readonly earlierAuthorities: readonly string[]
+  readonly join: readonly string[]
+  /** Each ends in `/mesh`. */
+  readonly machines: readonly string[]
+  readonly filesBucket: FilesBucket | undefined
+  readonly proxies: readonly string[]
+  readonly startAnew: boolean
+  readonly folderWaitMs: number
+  readonly backup: BackupSettings | undefined
+  readonly logger: Logger
+  readonly peer: Partial<PeerOptions>
+}
+
+const functions = ['login', 'actions', 'onErase', 'onError']
+/** Each group of options, with those that it may not have because this call sets them. */
+const groups = {
+  files: ['login', 'origins', 'onError'],
+  session: ['login', 'origins', 'onError', 'peer', 'key'],
+  peer: ['cluster', 'storage', 'join', 'proxies', 'ticket']
+}
+const others = [
+  'cluster',
+  'data',
+  'model',
+  'teams',
+  'origins',
+  'key',
+  'join',
+  'machines',
+  'proxies',
+  'backup',
+  'startAnew',
+  'folderWaitMs'
+]
+const addressesMax = 256
+
+/** Throws `ERR_OPTIONS` with all problems. */
+export function settingsOf(options: AnyServerOptions): Settings {
+  const names = [...functions, ...Object.keys(groups), ...others, ...backgroundOptions]
+  const reader = new OptionReader('startServer options', options, names)
+  const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
+  const [cluster = '', data = ''] = ['cluster', 'data'].map(name =>
+    reader.text(name, '', name === 'data' ? 4096 : 64, reader.get(name) ?? '')
+  )
+  for (const name of functions)
+    if (typeof reader.get(name) !== 'function' && (name === 'login' || reader.names.includes(name)))
+      problem(`${name} must be a function`)
+  for (const [name, taken] of Object.entries(groups)) {
+    const group = reader.get(name) ?? {}
+    if (typeof group !== 'object') problem(`${name} must be an object`)
+    else
+      for (const option of taken.filter(one => one in group))
+        problem(`${name}.${option} is set by startServer`)
+  }
+  const settings = {
+    cluster,
+    key: reader.get('key') === undefined ? variable('KEY') : reader.text('key', '', 4096),
+    join: reader.texts('join', listIn(variable('JOIN')), addressesMax),
+    machines: machinesOf(reader),
+    proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
+    startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
+    folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
+  }
+  declaredRules(reader)
+  reader.finish()
+  const { peer = {} } = options
+  const backup = backupSettingsOf(options.backup, {
+    variables: process.env,
+    data: resolve(data),
+    key: settings.key
+  })
+  const filesBucket = options.files?.storage
+    ? undefined
+    : filesBucketOf(anyVariable, backup?.bucket.location)
+  return {
+    ...settings,
+    peer,
+    folder: resolve(data),
+    backup: backup && { ...backup, filesVariables: filesBucket?.variables },
+    filesBucket,
+    earlierAuthorities: [peer.authority ?? []].flat(),
+    logger: peer.logger ?? consoleLogger()
+  }
+}
+
+function machinesOf(reader: OptionReader): readonly string[] {
+  const urls = reader.texts('machines', listIn(variable('MACHINES')), addressesMax)
+  const origins = urls.map(url => /^(https?:\/\/[^/@?#]+)(\/mesh)?\/?$/.exec(url)?.[1] ?? '')
+  if (!origins.every(origin => URL.canParse(origin)))
+    reader.problem(
+      'ERR_OPTIONS',
+      'machines, or DYNAMESH_MACHINES, must have URLs such as http://10.0.0.1:3000'
+    )
+  const { storage = variable('FILES') } = Object(reader.get('files')) as { storage?: unknown }
+  if (urls.length > 0 && storage === undefined)
+    reader.problem(
+      'ERR_OPTIONS',
+      'on several machines, an upload in the folder of one would be missing on the others: name a ' +
+        'bucket in DYNAMESH_FILES, or give files.storage'
+    )
+  return origins.map(origin => origin + meshPath)
+}
+
+const variable = (name: string): string | undefined => anyVariable(`DYNAMESH_${name}`)
+
+/** A template for a container leaves a variable empty where it is not used. */
+function anyVariable(name: string): string | undefined {
+  const value = process.env[name]?.trim()
+  return value === '' ? undefined : value
+}
+
+const listIn = (text = ''): readonly string[] => text.split(/[,\s]+/).filter(part => part !== '')
+
+function isSet(name: string): boolean {
+  const value = variable(name) ?? '0'
+  if (/^(1|true|0|false)$/.test(value)) return value === '1' || value === 'true'
+  throw new StoreError('ERR_OPTIONS', `The variable DYNAMESH_${name} must be 1 or 0.`)
+}
+
+/** A peer repeats a warning at each new attempt. */
+function consoleLogger(): Logger {
+  const told = new RecentMap<string, true>(256)
+  const warn: Logger['warn'] = (message, details) => {
+    const text = printable(`dynamesh: ${message} ${JSON.stringify(details) ?? ''}`).trimEnd()
+    // oxlint-disable-next-line no-console -- This is the app server's log.
+    if (told.get(text) === undefined) console.warn(text)
+    told.set(text, true)
+  }
+  return { debug: () => {}, info: () => {}, warn }
+}

@@ -1,0 +1,71 @@
+/**
+ * One server for each folder in a process. Next.js loads a module once for each route, and again
+ * after each edit, and each copy calls `startServer`. The newest copy has the newest rules.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { keepPruning, moveUploads } from './files-bucket.ts'
+import type { AnyServerOptions, RulesHost } from './rules.ts'
+import { RunningServer, type Store } from './running-server.ts'
+import { settingsOf, type Settings } from './settings.ts'
+
+/** What a server needs of its platform. */
+export interface Host extends RulesHost {
+  readonly openStore: (settings: Settings) => Promise<Store>
+}
+
+/** For each folder, its server once the last call has ended. Bundles may have copies of this file. */
+type Servers = Map<string, Promise<RunningServer | undefined>>
+const serversKey = Symbol.for('dynamesh.servers')
+
+export async function startServerOn(
+  host: Host,
+  given: AnyServerOptions
+): Promise<RunningServer['app']> {
+  const settings = settingsOf(given)
+  const { folder, filesBucket: storage } = settings
+  const options = storage ? { ...given, files: { ...given.files, storage } } : given
+  const servers = ((globalThis as { [serversKey]?: Servers })[serversKey] ??= new Map() as Servers)
+  const before = servers.get(folder) ?? Promise.resolve(undefined)
+  const starting = before.then(running => startOrUpdate(host, running, settings, options))
+  servers.set(
+    folder,
+    starting.catch(() => before)
+  )
+  return (await starting).app
+}
+
+async function startOrUpdate(
+  host: Host,
+  running: RunningServer | undefined,
+  settings: Settings,
+  options: AnyServerOptions
+): Promise<RunningServer> {
+  if (running !== undefined && running.stopping === undefined) {
+    const { cluster } = running.app.peer
+    if (cluster !== settings.cluster)
+      throw new StoreError(
+        'ERR_STORE_CLUSTER',
+        `This process runs the cluster ${JSON.stringify(cluster)} on ${settings.folder}. Use that name, or another folder.`
+      )
+    running.replaceRules(options)
+    return running
+  }
+  await running?.stopping?.catch(() => undefined)
+  const store = await host.openStore(settings)
+  try {
+    const { filesBucket, backup, logger } = settings
+    if (filesBucket)
+      await moveUploads(store.uploads, filesBucket, store.backup?.uploads, text =>
+        logger.warn(text)
+      )
+    if (filesBucket && backup)
+      void keepPruning(filesBucket, backup.retentionMs, endingWith(store.peer).signal, text =>
+        logger.warn(text)
+      )
+    return new RunningServer(host, store, settings, options)
+  } catch (error) {
+    await store.close()
+    throw error
+  }
+}

@@ -1,0 +1,209 @@
+/** The public types of `startServer`. */
+/// <reference types="node" preserve="true" />
+import type { Server } from 'node:http'
+import type { BackupStatus } from '../../store/api/backup.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { ActionDefinitions } from '../actions/definition.ts'
+import type { ActionServer } from '../actions/types.ts'
+import type { BackupOptions } from './backup/options.ts'
+import type { FilesHandler } from '../files/server/handler.ts'
+import type { FilesHandlerOptions } from '../files/server/options.ts'
+import type { HttpLogin, Nobody } from '../http/options.ts'
+import type { BackgroundOptions, Jobs } from '../jobs/types.ts'
+import type { SessionHandlerOptions } from '../session/handler.ts'
+import type { AppRules } from '../model/rules.ts'
+import type { TeamServer } from '../members/types.ts'
+import type { ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
+
+type Shared = 'login' | 'origins' | 'onError'
+type Login = Omit<HttpLogin, 'grants'> & { readonly grants?: HttpLogin['grants'] | undefined }
+/** An app without the option `model` or `teams` has none. */
+type TeamsOf<Rules> = Rules extends AppRules ? TeamServer<Rules> : undefined
+
+/** The options of `startServer`. */
+export interface ServerOptions<
+  Extra = void,
+  Rules extends AppRules | undefined = undefined,
+  JobRules = NoInfer<Rules>
+> extends BackgroundOptions<Rules, JobRules> {
+  /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
+  readonly cluster: string
+  /** The folder for the store, the key and the uploads. It is made if it is missing. */
+  readonly data: string
+  /**
+   * Your own login. It gives `{ user }` for a request, and any falsy result if nobody is logged in.
+   * It may add `grants` to those of `teams`, and `limits`. It must not read the request's body.
+   */
+  readonly login: (request: Request, extra: Extra) => Login | Nobody | Promise<Login | Nobody>
+  /**
+   * The result of `defineModel`. The server refuses each write of a page that does not fit it.
+   * @default none
+   */
+  readonly model?: Rules | undefined
+  /**
+   * In place of `model`, the result of `defineTeams`: roles without types, so no value is checked.
+   * @default none: users have only the `grants` of `login`
+   */
+  readonly teams?: Rules | undefined
+  /** Gives the actions that this server decides, by name. @default none */
+  readonly actions?: ((peer: Peer, teams: TeamsOf<NoInfer<Rules>>) => ActionDefinitions) | undefined
+  /**
+   * Erases what only your app knows of a user, such as her account, for `users.erase` and
+   * `dynamesh erase`. It may run several times, and is repeated if it throws.
+   * @default none
+   */
+  readonly onErase?: ServeUsersOptions['onErase']
+  /**
+   * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
+   * @default the bucket in the variable `DYNAMESH_FILES`, or else the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
+   */
+  readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
+  /**
+   * The options `lifetimeMs`, `devicesMax` and `path` of `sessionHandler`.
+   * @default an hour, for 100 connected devices of a user, at `/mesh/session`
+   */
+  readonly session?: Pick<SessionHandlerOptions, 'lifetimeMs' | 'devicesMax' | 'path'> | undefined
+  /** Other sites whose pages may send requests, such as `'https://app.example'`. @default none */
+  readonly origins?: readonly string[] | undefined
+  /**
+   * Gets the error of each request that is answered with 500, and each failure of an action, a
+   * job or a hook.
+   * @default they are written to the console
+   */
+  readonly onError?: ((error: unknown) => void) | undefined
+  /**
+   * Whoever has this key can read and write everything.
+   * @default the variable `DYNAMESH_KEY`, or else the file `key` in `data`, which the first start makes
+   */
+  readonly key?: string | undefined
+  /**
+   * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. An app without a
+   * store restores itself from there. `false` ignores the variable.
+   * @default the variable `DYNAMESH_BACKUP`, or else none
+   */
+  readonly backup?: string | BackupOptions | false | undefined
+  /**
+   * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each stores the
+   * data, and one with an empty folder starts once it has got them from the others. All need the same
+   * `key`, and their files in a bucket.
+   * @default the variable `DYNAMESH_MACHINES`, with commas between them
+   */
+  readonly machines?: readonly string[] | undefined
+  /**
+   * The URLs of servers that have the app's data. If `data` has no store, this app server then
+   * stores nothing itself.
+   * @default the variable `DYNAMESH_JOIN`, with commas between them
+   */
+  readonly join?: readonly string[] | undefined
+  /**
+   * The addresses or networks of your proxies on other machines, whose `X-Forwarded-For` is
+   * believed. A proxy on this machine is always believed.
+   * @default the variable `DYNAMESH_PROXIES`, with commas between them
+   */
+  readonly proxies?: readonly string[] | undefined
+  /**
+   * True says that an empty folder or a new key is meant, and is no lost volume. The server then
+   * starts, and from now on takes the devices that know other data.
+   * @default true if the variable `DYNAMESH_START_ANEW` is 1
+   */
+  readonly startAnew?: boolean | undefined
+  /**
+   * How long the start waits for a folder that another process still uses, and with an empty folder
+   * for one of `machines` to answer.
+   * @default 30,000
+   */
+  readonly folderWaitMs?: number | undefined
+  /**
+   * Further options of `createPeer`. Its `authority` names keys that are being replaced.
+   * @default warnings go to the console
+   */
+  readonly peer?:
+    | Omit<PeerOptions, 'cluster' | 'storage' | 'join' | 'proxies' | 'ticket' | 'secret' | 'open'>
+    | undefined
+}
+
+/** The continuous backup of an app. */
+export interface AppBackup {
+  /**
+   * Says how far behind the backup is, and what is wrong with it.
+   *
+   * @example const behindMs = mesh.backup?.status().behindMs
+   */
+  status(this: void): BackupStatus
+  /**
+   * The same as Prometheus text.
+   *
+   * @example const backupMetrics = mesh.backup?.metrics()
+   */
+  metrics(this: void): string
+}
+
+/** The back end of an app. Its functions need no `this`. */
+export interface AppServer<Extra = void, Rules extends AppRules | undefined = undefined> {
+  /** Reads and writes all data of the app, as in `peer.collection(...)`. */
+  readonly peer: Peer
+  /** Has `get`, `serve`, `list`, `copy`, `delete` and `deleteGroup` for the files of the app. */
+  readonly files: FilesHandler<Extra>
+  /** Has `roleOf`, `add`, `remove` and the other calls for teams. It needs the option `model` or `teams`. */
+  readonly teams: TeamsOf<Rules>
+  /** Has `status` and `metrics`. It is `undefined` for an app without a continuous backup. */
+  readonly backup?: AppBackup | undefined
+  /** Has `erase`, which deletes a user's data, and locks her out. */
+  readonly users: UserServer
+  /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */
+  readonly actions: ActionServer | undefined
+  /** Has `start`, which starts a background job. */
+  readonly jobs: Jobs
+  /**
+   * Answers all requests below `/mesh` on a server of `node:http` or `node:https`, before its own
+   * listeners see them, and takes the WebSockets there. `login` gets the request of Node.js as its
+   * second argument.
+   *
+   * @example mesh.attach(createServer().listen(3000))
+   */
+  attach(this: void, server: Server): void
+  /**
+   * Answers a request below `/mesh`, and never rejects. Use it in place of `attach` where a
+   * framework owns the server. That server then passes on the WebSockets by itself, and closing it
+   * calls `stop`. `extra` goes to `login`.
+   *
+   * @example const response = await mesh.handle(new Request('http://localhost/mesh/health'))
+   */
+  handle(this: void, request: Request, extra: Extra): Promise<Response>
+  /**
+   * Gets a public file from whichever of `machines` has it, and answers 404 if none does. Mount it
+   * behind your static files, so that a page finds its scripts while a deploy runs two versions.
+   *
+   * @example const script = await mesh.fromOtherMachines(new Request('http://localhost/assets/main-4f2a.js'))
+   */
+  fromOtherMachines(this: void, request: Request): Promise<Response>
+  /**
+   * Says who is logged in, for `renderedEntries`. Unlike your own `login`, it refuses a user who has
+   * signed out offline.
+   *
+   * @example const login = await mesh.login(new Request('http://localhost/'))
+   */
+  login(this: void, request: Request, extra: Extra): Promise<HttpLogin | undefined>
+  /**
+   * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
+   * changed the user's grants, or ended the user's login. If it rejects, call it again.
+   *
+   * @example await mesh.renew('ada')
+   */
+  renew(this: void, user: string): Promise<void>
+  /**
+   * A secret of 64 hexadecimal digits for another library, such as the one that signs cookies. It
+   * follows from the app's key and `purpose`, so all machines have the same, and it needs no backup.
+   *
+   * @example const cookieSecret = mesh.secretFor('accounts')
+   */
+  secretFor(this: void, purpose: string): string
+  /**
+   * Lets running actions and jobs end, for up to 20 seconds. Then it closes the WebSockets, and frees the
+   * folder. Your own HTTP server stays open, and `/mesh` answers 503.
+   *
+   * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))
+   */
+  stop(this: void): Promise<void>
+}

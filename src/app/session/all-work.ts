@@ -1,0 +1,67 @@
+/** One state and one list of problems, for the writes of a peer and the work of all its parts. */
+import type { Problem } from '../../store/api/parts.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
+import { live, type Live } from '../../store/support/live.ts'
+import { following, reasonFor, stateOfAll } from '../runtime/work.ts'
+import type { WriteProblem } from './types.ts'
+
+export function stateOfDevice(peer: Peer): Live<SyncState> {
+  const writes = peer.sync()
+  // Files that are closed leave their peer, but what they have not sent is still unsent.
+  const first = peer.parts().snapshot()
+  return following([writes, changesOfParts(peer)], () => {
+    const parts = [...first, ...peer.parts().snapshot()]
+    return stateOfAll([writes.snapshot(), ...parts.map(({ work }) => work.snapshot().state)])
+  })
+}
+
+export function problemsOfDevice(peer: Peer): Live<readonly Problem[]> {
+  const ofWrites = new WeakMap<RefusedWrite, WriteProblem>()
+  const problemOf = (write: RefusedWrite): WriteProblem => {
+    const problem = ofWrites.get(write) ?? writeProblem(write)
+    ofWrites.set(write, problem)
+    return problem
+  }
+  let last: readonly Problem[] = []
+  return following([peer.refused(), changesOfParts(peer)], () => {
+    const parts = peer.parts().snapshot()
+    const all = [
+      ...peer.refused().snapshot().map(problemOf),
+      ...parts.flatMap(({ work }) => work.snapshot().problems)
+    ]
+    if (all.length !== last.length || all.some((problem, at) => problem !== last[at])) last = all
+    return last
+  })
+}
+
+function writeProblem(write: RefusedWrite): WriteProblem {
+  const { id, error } = write
+  return {
+    id,
+    kind: 'write',
+    write,
+    reason: reasonFor('A change was not saved.', error),
+    error,
+    retry: () => write.retry(),
+    discard: () => write.discard()
+  }
+}
+
+/** Tells when a part comes or goes, and when the work of any part changes. */
+function changesOfParts(peer: Peer): Live<unknown> {
+  return live<unknown>(undefined, (set, signal) => {
+    const changed = (): void => set({})
+    let ends: readonly (() => void)[] = []
+    const unsubscribe = peer.parts().subscribe(parts => {
+      const before = ends
+      ends = parts.map(({ work }) => work.subscribe(changed))
+      for (const end of before) end()
+      changed()
+    })
+    signal.addEventListener('abort', () => {
+      unsubscribe()
+      for (const end of ends) end()
+    })
+  })
+}

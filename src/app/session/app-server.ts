@@ -1,0 +1,127 @@
+/** The page's requests to `sessionHandler`. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { cell, type Cell } from '../../store/support/live.ts'
+import { shortText } from '../files/answers.ts'
+import { knownData, knownDataHeader, knownSinceHeader, sessionPath } from './mesh-paths.ts'
+import { fetchUnlessLedAway, isTurnedAway, type Answer } from './turned-away.ts'
+import type { PageOptions } from './types.ts'
+import { userHeader } from './user-header.ts'
+
+/** Who is logged in. */
+export interface Account {
+  readonly user: string
+  /** The public half of the cluster's key. */
+  readonly authority: string
+  /** Only `startServer` tells it. */
+  readonly cluster?: string | undefined
+  /** When `startServer` has made the key, if it knows that. */
+  readonly keyMadeAtMs?: number | undefined
+}
+
+/** A ticket with a thousand long grants has some hundred kilobytes. */
+const answerBytesMax = 2 ** 21
+
+export class AppServer {
+  /** Has an error while the server keeps this browser away. */
+  readonly lostData: Cell<StoreError | undefined> = cell<StoreError | undefined>(undefined)
+  readonly #options: PageOptions
+  readonly #known: () => Partial<Account>
+
+  /** `known` gives what the browser remembers of the server. */
+  constructor(options: PageOptions, known: () => Partial<Account>) {
+    this.#options = options
+    this.#known = known
+  }
+
+  /** `undefined` if nobody is logged in, by the word of the handler or of a guard before it. */
+  async account(timeoutMs: number): Promise<Account | undefined> {
+    const names = ['user', 'authority'] as const
+    const fields = await this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
+    return fields && { user: fields.user, authority: fields.authority, ...serverIn(fields) }
+  }
+
+  /** `undefined` if that user is not logged in. */
+  async ticket(user: string, peerId: string, signal: AbortSignal): Promise<string | undefined> {
+    return (await this.#ask('POST', `/tickets/${peerId}`, user, signal, ['ticket']))?.ticket
+  }
+
+  async headers(user: string | undefined): Promise<Record<string, string>> {
+    const own = user === undefined ? {} : { [userHeader]: encodeURIComponent(user) }
+    const { cluster, authority, keyMadeAtMs } = this.#known()
+    const known = cluster && authority ? { [knownDataHeader]: knownData(cluster, authority) } : {}
+    const since = keyMadeAtMs === undefined ? {} : { [knownSinceHeader]: String(keyMadeAtMs) }
+    return { ...(await this.#options.headers?.()), ...own, ...known, ...since }
+  }
+
+  async #ask<Name extends string>(
+    method: string,
+    route: string,
+    user: string | undefined,
+    signal: AbortSignal,
+    names: readonly Name[]
+  ): Promise<Record<Name, string> | undefined> {
+    const url = (this.#options.url ?? sessionPath).replace(/\/$/, '') + route
+    const answer = await this.#fetch(method, url, user, signal).catch((cause: unknown) => {
+      throw new StoreError('ERR_NETWORK', `The app server cannot be reached at ${url}.`, {
+        cause
+      })
+    })
+    if (answer !== undefined) this.#noteLostData(answer)
+    if (answer === undefined || answer.response.status === 401) return undefined
+    const [{ status }, { fields }] = [answer.response, answer]
+    // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
+    if (status === 200 && names.every(name => typeof fields[name] === 'string'))
+      return fields as Record<Name, string>
+    if (method === 'GET' && isTurnedAway(answer, url)) return undefined
+    const { message } = Object(fields['error']) as { message?: unknown }
+    const why = typeof message === 'string' ? message : 'That is no answer of sessionHandler.'
+    throw new StoreError('ERR_NETWORK', `${url} answered ${status}. ${why}`, {
+      details: { status }
+    })
+  }
+
+  #noteLostData({ response: { status }, fields }: Answer): void {
+    const { code, message } = Object(fields['error']) as Record<string, unknown>
+    if (status === 200 || status === 401) this.lostData.set(undefined)
+    else if (code === 'ERR_STORE_CLUSTER' && this.lostData.snapshot() === undefined)
+      this.lostData.set(new StoreError(code, String(message)))
+  }
+
+  async #fetch(
+    method: string,
+    url: string,
+    user: string | undefined,
+    signal: AbortSignal
+  ): Promise<Answer | undefined> {
+    // The app's `headers` heeds no signal, and may wait for a token while the device is offline.
+    const own = await new Promise<Record<string, string>>((resolve, reject) => {
+      signal.addEventListener('abort', () => reject(signal.reason as Error))
+      this.headers(user).then(resolve, reject)
+    })
+    const headers = new Headers(own)
+    // Many guards answer 401 then, and do not redirect.
+    if (!headers.has('accept')) headers.set('accept', 'application/json')
+    const init = { method, headers, signal, credentials: 'include' } as const
+    const response = await (method === 'GET' ? fetchUnlessLedAway(url, init) : fetch(url, init))
+    if (response === undefined) return undefined
+    const text = await shortText(response, answerBytesMax)
+    return { response, text, fields: fieldsOf(text) }
+  }
+}
+
+/** What only `startServer` tells. */
+export const serverIn = ({
+  cluster,
+  keyMadeAtMs
+}: Record<string, unknown>): Pick<Account, 'cluster' | 'keyMadeAtMs'> => ({
+  ...(typeof cluster === 'string' && { cluster }),
+  ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs })
+})
+
+export function fieldsOf(text: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * The routes of a session, behind an application's login. `GET /` says who is logged in, and
+ * `POST /tickets/PEER_ID` signs a ticket with that user's grants.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { TicketOptions } from '../../store/api/access.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { areAllServersNew } from '../../store/peer/operations/write-check.ts'
+import { grantsOfSender, senderOf } from '../../store/support/action-keys.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { mustBeUser } from '../../store/support/user-name.ts'
+import { Refusal } from '../http/failures.ts'
+import { loggedIn } from '../http/login.ts'
+import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
+import { mustBeOwnSite } from '../http/origins.ts'
+import { answering, preflight } from '../http/small-handler.ts'
+import { isSigningOut } from './signing-out-cookie.ts'
+import { devicesOfUser, TicketedDevices } from './ticketed-devices.ts'
+import { userHeader } from './user-header.ts'
+
+/** The options of `sessionHandler`. */
+export interface SessionHandlerOptions<Extra = void> extends Pick<
+  HttpOptions<Extra>,
+  'path' | 'origins' | 'onError'
+> {
+  /** The app server's own peer, with the role `operator`. */
+  readonly peer: Peer
+  /** The cluster's key, which signs the tickets. */
+  readonly key: string
+  /**
+   * Your own login. It gives `{ user, grants }`, and may add the `limits` of the ticket. Any falsy
+   * result means that nobody is logged in. The grants for the user's actions are added.
+   */
+  readonly login: HttpOptions<Extra>['login']
+  /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
+  readonly lifetimeMs?: number | undefined
+  /**
+   * How many devices of one user may get tickets within three of those lifetimes, up to 1,000. Set
+   * it if many tills or screens share an account.
+   * @default 1,000, of which this app server admits 100 at a time
+   */
+  readonly devicesMax?: number | undefined
+}
+
+/** Answers a request, and never rejects. */
+export type SessionHandler<Extra = void> = HttpHandler<Extra> & {
+  /**
+   * Says who is logged in, for `renderedEntries` and for the option `login` of `filesHandler`. It
+   * refuses a page that shows another user, and a user who has signed out offline.
+   */
+  readonly login: (request: Request, extra: Extra) => Promise<HttpLogin | undefined>
+  /**
+   * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
+   * changed the user's grants, or ended the user's login. If it rejects, call it again.
+   */
+  readonly renew: (user: string) => Promise<void>
+}
+
+/** What `serveUsers` needs beside the public calls. */
+export type InnerSessionHandler<Extra> = SessionHandler<Extra> & {
+  /** From now on, such a user counts as not logged in, whatever the app's `login` says. */
+  readonly keepOut: (isErased: (user: string) => Promise<boolean>) => void
+}
+
+/** What the handler needs of its platform. */
+export interface Signer {
+  readonly issueTicket: (key: string, options: TicketOptions) => string
+  readonly authorityOf: (key: string) => string
+  /** From now on, the peer admits only so many devices of one user at a time. */
+  readonly limitUserConnections?: (peer: Peer, connectionsMax: number) => void
+}
+
+const METHODS = 'GET, POST'
+const hourMs = 3_600_000
+/** How often a ticket is signed while the user's grants keep changing. */
+const attemptsMax = 3
+
+export function sessionHandlerOn<Extra>(
+  { issueTicket, authorityOf, limitUserConnections }: Signer,
+  options: SessionHandlerOptions<Extra>
+): SessionHandler<Extra> {
+  const shared = ['login', 'path', 'origins', 'onError']
+  const names = [...shared, 'peer', 'key', 'lifetimeMs', 'devicesMax']
+  const reader = new OptionReader('sessionHandler options', options, names)
+  const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
+  const devicesMax = reader.integer('devicesMax', undefined, 1, devicesOfUser.most)
+  if (reader.parts('peer', ['expireTickets']) === undefined)
+    reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
+  reader.finish()
+  const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
+  const { peer, key } = options
+  const authority = authorityOf(key)
+  const devices = new TicketedDevices(peer, lifetimeMs, devicesMax ?? devicesOfUser.most)
+  limitUserConnections?.(peer, devicesMax ?? devicesOfUser.connected)
+
+  let isErased: ((user: string) => Promise<boolean>) | undefined
+
+  async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+    const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
+    if (!who) return undefined
+    // A user that is no text is left to the checks of the caller.
+    if (typeof who.user !== 'string') return who
+    const isOther = shown !== null && shown !== encoded(who.user)
+    return isOther || (await isErased?.(who.user)) === true ? undefined : who
+  }
+
+  async function checkedLogin(request: Request, extra: Extra): Promise<HttpLogin> {
+    const asking = login(request, extra)
+    mustBeUser((await loggedIn(() => asking)).user)
+    return (await asking) as HttpLogin
+  }
+
+  async function ticketFor(request: Request, extra: Extra, peerId: string): Promise<string> {
+    if (!request.headers.has(userHeader))
+      throw new Refusal(400, 'ERR_USAGE', `A request for a ticket needs the header ${userHeader}.`)
+    let who = await checkedLogin(request, extra)
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const { user, limits } = who
+      const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
+      const signed = JSON.stringify([who.grants, limits])
+      const isLabelled = who.grants.some(({ label }) => label !== undefined)
+      const fitsOlderPages = isLabelled && areAllServersNew(peer)
+      const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
+      // Signing comes first, so that what is no peer id is never noted.
+      let ticket = issueTicket(key, { ...terms, lifetimeMs })
+      const allowedMs = await devices.add(user, peerId)
+      if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
+      // A `renew` of a moment ago has missed this ticket, whose grants were read before it.
+      who = await checkedLogin(request, extra)
+      if (JSON.stringify([who.grants, who.limits]) === signed) return ticket
+    }
+    throw new StoreError('ERR_OVERLOADED', 'The login function gives other grants at each call.')
+  }
+
+  async function answer(request: Request, extra: Extra): Promise<Response> {
+    mustBeOwnSite(request, settings.origins)
+    const { pathname } = new URL(request.url)
+    const route = pathname.startsWith(settings.path) ? pathname.slice(settings.path.length) : '?'
+    const [isRoute, peerId] = /^(?:\/?|\/tickets\/(\w+))$/.exec(route) ?? []
+    if (isRoute === undefined)
+      throw new Refusal(404, 'ERR_USAGE', 'This is no route of a session. Check the option path.')
+    if (request.method === 'OPTIONS') return preflight(request, METHODS)
+    const allow = peerId === undefined ? 'GET' : 'POST'
+    if (request.method !== allow)
+      throw new Refusal(405, 'ERR_USAGE', `This route takes ${allow}.`, { allow })
+    return Response.json(
+      peerId === undefined
+        ? { user: (await checkedLogin(request, extra)).user, authority }
+        : { ticket: await ticketFor(request, extra, peerId) }
+    )
+  }
+
+  return Object.assign(answering(answer, settings, { 'cache-control': 'no-store' }), {
+    login: async (request: Request, extra: Extra): Promise<HttpLogin | undefined> => {
+      const who = await login(request, extra)
+      const isGone =
+        typeof who?.user === 'string' &&
+        isSigningOut(request, { cluster: peer.cluster, authority }, who.user)
+      return isGone ? undefined : who
+    },
+    keepOut: (given: typeof isErased): void => void (isErased = given),
+    renew: async (user: string): Promise<void> => {
+      // This refuses what cannot be a user.
+      senderOf(user, peer.peerId)
+      await devices.endTickets(user)
+    }
+  })
+}
+
+const encoded = (user: string): string => encodeURIComponent(user.toWellFormed())

@@ -1,0 +1,108 @@
+/**
+ * What the browser remembers of the login, for all tabs. It lets the app open offline, and keeps it
+ * shut once the login is known to have ended.
+ *
+ * The first app of an origin has the plain key, and names its URLs in the value. Each neighbour has
+ * a key with its own URL. A value of an earlier release names none, so any app may take it over.
+ */
+import { live, type Live } from '../../store/support/live.ts'
+import { serverIn, fieldsOf, type Account } from './app-server.ts'
+import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
+import { readItem, writeItem } from './local-items.ts'
+import { appUrlOf, forgetLoneApp } from './neighbours.ts'
+import { noteSigningOut } from './signing-out-cookie.ts'
+import type { PageOptions } from './types.ts'
+
+export type Remembered =
+  | ({ readonly login: 'active' } & Account)
+  | { readonly login: 'signing out'; readonly user: string }
+  | { readonly login: 'ended' | 'signed out' }
+
+const urlsMax = 64
+
+export class LoginMemory {
+  /** Tells of changes by this object, and by other tabs. */
+  readonly changes: Live<unknown>
+  readonly url: string
+  /** Empty for a page that leaves the name to its server. */
+  readonly #cluster: string
+  readonly #plainKey: string
+  readonly #ownKey: string
+  #tell: ((change: unknown) => void) | undefined
+
+  constructor({ cluster = '', url }: Pick<PageOptions, 'cluster' | 'url'>) {
+    this.url = appUrlOf(url)
+    this.#cluster = cluster
+    this.#plainKey = `dynamesh-session:${cluster}`
+    this.#ownKey = `${this.#plainKey}@${this.url}`
+    this.changes = live<unknown>(undefined, (set, signal) => {
+      this.#tell = set
+      // The key is `null` when the whole storage was cleared.
+      const onStorage = (event: StorageEvent): void =>
+        event.key === null || event.key === this.#key() ? set(event) : undefined
+      addEventListener('storage', onStorage, { signal })
+    })
+  }
+
+  read(): Remembered {
+    const fields = this.#fields()
+    const { login, user, authority } = fields
+    if (typeof user !== 'string') return { login: login === 'ended' ? login : 'signed out' }
+    if (login === 'signing out') return { login, user }
+    return login === 'active' && typeof authority === 'string'
+      ? { login, user, authority, ...serverIn(fields) }
+      : { login: 'signed out' }
+  }
+
+  /** What `startServer` has told. It outlasts a login, as the data on this device does. */
+  known(): Partial<Account> {
+    const fields = this.#fields()
+    const { authority } = fields
+    return { ...serverIn(fields), ...(typeof authority === 'string' && { authority }) }
+  }
+
+  isActive(user: string): boolean {
+    const remembered = this.read()
+    return remembered.login === 'active' && remembered.user === user
+  }
+
+  write(remembered: Remembered): void {
+    const { login } = remembered
+    const [{ url }, known] = [this, this.known()]
+    const { cluster } = login === 'active' ? remembered : known
+    const key = this.#key(login === 'active' ? remembered : undefined)
+    const others = urlsIn(fieldsOf(readItem(key) ?? '')).filter(other => other !== url)
+    const text = JSON.stringify({
+      ...(login === 'ended' && cluster ? known : { cluster }),
+      ...remembered,
+      urls: [...others.slice(1 - urlsMax), url].sort()
+    })
+    // Without its own key, a neighbour would go back to the plain one.
+    const empty = key === this.#ownKey ? '{}' : undefined
+    writeItem(key, login === 'signed out' ? empty : text)
+    const name = this.#cluster || (cluster ?? '')
+    noteSigningOut(url, name, login === 'signing out' ? remembered.user : undefined)
+    if (login === 'signed out') forgetLoneApp(url, name)
+    if (login !== 'active') dropPrivatePagesKeptForBack()
+    this.#tell?.(remembered)
+  }
+
+  /** `told` is what the server has just said. */
+  #key(told?: Account): string {
+    if (readItem(this.#ownKey) !== undefined) return this.#ownKey
+    const plain = fieldsOf(readItem(this.#plainKey) ?? '')
+    const [urls, { cluster = told?.cluster, authority }] = [urlsIn(plain), plain]
+    const isOfCluster = cluster === (told?.cluster ?? cluster)
+    // One app may answer at several URLs, or move to another. Its key tells that.
+    const isSameApp = told !== undefined && isOfCluster && authority === told.authority
+    const isOwn = urls.length === 0 ? isOfCluster : urls.includes(this.url) || isSameApp
+    return isOwn ? this.#plainKey : this.#ownKey
+  }
+
+  #fields(): Record<string, unknown> {
+    return fieldsOf(readItem(this.#key()) ?? '')
+  }
+}
+
+const urlsIn = ({ urls }: Record<string, unknown>): readonly string[] =>
+  Array.isArray(urls) ? (urls as string[]) : []

@@ -1,0 +1,161 @@
+/** Finds out who is logged in, by the app server's word or else by the browser's memory. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { noteLogin, renderedUsers } from '../rendered/page-logins.ts'
+import { AppServer, type Account } from './app-server.ts'
+import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
+import { LoginMemory, type Remembered } from './login-memory.ts'
+import type { PageOptions } from './types.ts'
+
+/** With a remembered user, a silent network must not keep the app from opening. */
+const answerMs = { remembered: 2000, needed: 30_000 } as const
+
+export class Login {
+  readonly server: AppServer
+  readonly memory: LoginMemory
+  readonly #cluster: string | undefined
+  readonly #logOut: PageOptions['logOut']
+  /** Resolves to the error of a check that has failed. */
+  #checking: Promise<StoreError | void> | undefined
+
+  constructor(options: PageOptions) {
+    this.memory = new LoginMemory(options)
+    this.server = new AppServer(options, () => this.memory.known())
+    this.#cluster = options.cluster
+    this.#logOut = options.logOut
+  }
+
+  /**
+   * The user whose data the app may show, if there is one.
+   *
+   * @throws `ERR_NETWORK` if the server cannot be reached, and no user is remembered
+   */
+  async account(): Promise<Account | undefined> {
+    const { memory, server } = this
+    const before = memory.read()
+    // A page that was rendered for Ben must not open Ada's data because an answer is slow.
+    const rendered = renderedUsers.get(this.#cluster ?? memory.known().cluster ?? '')
+    const isRemembered = before.login === 'active' && before.user === (rendered ?? before.user)
+    let account: Account | undefined
+    try {
+      account = await server.account(isRemembered ? answerMs.remembered : answerMs.needed)
+    } catch (error) {
+      const remembered = memory.read()
+      if (remembered.login === 'active') return remembered
+      throw error
+    }
+    const remembered = memory.read()
+    if (remembered.login === 'signed out' && isSigningOut(before, account))
+      return (await this.#endRevivedLogin(before)) ? undefined : this.account()
+    if (isSigningOut(remembered, account)) {
+      await this.#endLogin(true)
+      return undefined
+    }
+    // A login or a sign-out in another tab may be newer than this answer.
+    if (![userOf(before), account?.user].includes(userOf(remembered))) return this.account()
+    if (account !== undefined) memory.write({ login: 'active', ...account })
+    else if (remembered.login === 'active') memory.write({ login: 'ended' })
+    else if (remembered.login === 'signing out') memory.write({ login: 'signed out' })
+    return account
+  }
+
+  /** The ticket of a peer of that account. Each answer of the server is news of the login. */
+  async ticket(account: Account, peerId: string, signal: AbortSignal): Promise<string> {
+    const ticket = await this.server
+      .ticket(account.user, peerId, signal)
+      .catch(async (error: unknown) => {
+        // A guard may have turned the request away. So may a filter that refuses each POST.
+        if (!signal.aborted) await this.#check(account.user).catch(() => undefined)
+        throw error
+      })
+    if (ticket === undefined) {
+      // A token may just have been replaced, or somebody else may be logged in.
+      await this.#check(account.user).catch(() => this.#ended(account.user, undefined))
+      throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
+    }
+    dropPrivatePagesKeptForBack()
+    if (this.memory.read().login === 'ended') this.memory.write({ login: 'active', ...account })
+    return ticket
+  }
+
+  /**
+   * A request for a file has failed, so this asks whether that user is still logged in. A guard's
+   * 403 waits for the answer: if it only says that the login has ended, the file is not refused.
+   */
+  async explained(user: string, error: StoreError): Promise<StoreError> {
+    const { code, details } = error
+    if (!['ERR_NOT_ADMITTED', 'ERR_FORBIDDEN', 'ERR_NETWORK'].includes(code)) return error
+    if (this.memory.isActive(user))
+      this.#checking ??= this.#check(user)
+        .catch((failure: unknown) => failure as StoreError)
+        .finally(() => (this.#checking = undefined))
+    if (code !== 'ERR_FORBIDDEN' || details['isOfGuard'] !== true) return error
+    const failure = await this.#checking
+    if (this.memory.isActive(user)) return failure ?? error
+    return new StoreError('ERR_NOT_ADMITTED', 'The login has ended.', { cause: error })
+  }
+
+  /** Rows that were rendered for anybody but this user leave the screen. */
+  tellRenderedRows(user: string | undefined): void {
+    noteLogin(this.#cluster ?? '', user)
+  }
+
+  /** The user's data has been deleted. */
+  forgotten(user: string): void {
+    if (this.memory.read().login === 'active' && !this.memory.isActive(user)) return
+    this.memory.write(
+      this.#logOut === undefined ? { login: 'signed out' } : { login: 'signing out', user }
+    )
+  }
+
+  /**
+   * Only the server can end a login, and some libraries hide that they have not reached it. It is
+   * asked first, because others leave the page, which ends all requests.
+   */
+  async logOut(): Promise<void> {
+    const before = this.memory.read()
+    const [asked] = await Promise.allSettled([this.server.account(answerMs.needed)])
+    const isReached = asked.status === 'fulfilled'
+    if (this.memory.read().login === 'signing out') await this.#endLogin(isReached)
+    else if (isReached && isSigningOut(before, asked.value)) await this.#endRevivedLogin(before)
+  }
+
+  /**
+   * Another `logOut` has overtaken an answer that names Ada, which can set her rolling cookie again.
+   * But Ben may have logged in since, so only a new answer tells. True if it was still her login.
+   */
+  async #endRevivedLogin(before: Remembered): Promise<boolean> {
+    const account = await this.server.account(answerMs.needed)
+    const isRevived = isSigningOut(before, account) && this.memory.read().login === 'signed out'
+    if (isRevived) await this.#endLogin(true)
+    return isRevived
+  }
+
+  async #check(user: string): Promise<void> {
+    const account = await this.server.account(answerMs.needed)
+    if (account?.user !== user) this.#ended(user, account)
+  }
+
+  async #endLogin(isServerReached: boolean): Promise<void> {
+    try {
+      await this.#logOut?.()
+    } catch (cause) {
+      throw new StoreError('ERR_NETWORK', 'logOut has failed, and is tried again.', { cause })
+    }
+    if (isServerReached && this.memory.read().login === 'signing out')
+      this.memory.write({ login: 'signed out' })
+  }
+
+  /** `next` is whoever is logged in instead. */
+  #ended(user: string, next: Account | undefined): void {
+    if (this.memory.isActive(user))
+      this.memory.write(next === undefined ? { login: 'ended' } : { login: 'active', ...next })
+  }
+}
+
+function isSigningOut(remembered: Remembered, account: Account | undefined): boolean {
+  return remembered.login === 'signing out' && remembered.user === account?.user
+}
+
+function userOf(remembered: Remembered): string | undefined {
+  return remembered.login === 'active' ? remembered.user : undefined
+}

@@ -1,0 +1,137 @@
+/** The session of whoever is logged in, for as long as a page lives. It follows logins in all tabs. */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { cell, until, type Cell, type Live } from '../../store/support/live.ts'
+import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import type { ActionDefinitions } from '../actions/definition.ts'
+import { LoginMemory } from './login-memory.ts'
+import { pauseAfter } from './session.ts'
+import type { LoginState, PageOptions, Session } from './types.ts'
+
+/** What `useSession` returns. */
+export interface SessionView<Definitions extends ActionDefinitions = ActionDefinitions> {
+  /** Is there while `login` is `'active'`. */
+  readonly session: Session<Definitions> | undefined
+  /** `undefined` until it is known, and on a server. */
+  readonly login: LoginState | undefined
+  /** Why the session has not opened. After `ERR_NETWORK`, it is tried again by itself. */
+  readonly error: StoreError | undefined
+  /** Asks again who is logged in. Call it after a login that loads no new page. */
+  readonly refresh: () => Promise<void>
+}
+
+export class PageSession {
+  readonly view: Live<SessionView>
+  readonly #view: Cell<SessionView>
+  readonly #open: () => Promise<Session | undefined>
+  readonly #memory: LoginMemory
+  #lastTurn: Promise<void> = Promise.resolve()
+  /**
+   * It stays open, and off the screen, when its login ends. The app may be between two calls that
+   * belong together, as when it adds a photo and then sends the action that needs it.
+   */
+  #session: Session | undefined
+  #following: AbortController | undefined
+  #closing: Promise<void> | undefined
+  #retry: AbortController | undefined
+  #failures = 0
+
+  constructor(options: PageOptions, open: () => Promise<Session | undefined>) {
+    this.#open = open
+    this.#memory = new LoginMemory(options)
+    this.view = this.#view = cell<SessionView>({
+      session: undefined,
+      login: undefined,
+      error: undefined,
+      refresh: this.#refresh
+    })
+    // The first call comes at once, and opens the session.
+    this.#memory.changes.subscribe(change => {
+      const { login } = this.#memory.read()
+      if (this.#session !== undefined && !this.#isOfOtherUser(this.#session)) return
+      if (change === undefined || login === 'active' || login === 'signing out')
+        void this.#refresh()
+      else this.#show({ login })
+    })
+  }
+
+  readonly #refresh = (): Promise<void> => (this.#lastTurn = this.#lastTurn.then(() => this.#ask()))
+
+  async #ask(): Promise<void> {
+    this.#retry?.abort()
+    const before = this.#session
+    // The answer says whether that user is logged in.
+    await before?.peer.renewTicket().catch(() => undefined)
+    if (before?.login().snapshot() === 'active') return
+    this.#close()
+    if (this.#view.snapshot().session !== undefined) this.#show({})
+    await this.#closing
+    try {
+      const session = await this.#open()
+      this.#failures = 0
+      if (session === undefined) this.#show({ login: this.#loginWithoutSession() ?? 'ended' })
+      else this.#follow(session)
+    } catch (cause) {
+      this.#failed(cause)
+    }
+  }
+
+  #follow(session: Session): void {
+    const { signal } = (this.#following = new AbortController())
+    this.#session = session
+    const following = session.login().subscribe(login => {
+      if (signal.aborted) return
+      if (login === 'active') return this.#show({ session, login })
+      const isOfOtherUser = this.#isOfOtherUser(session)
+      if (login === 'ended' && !isOfOtherUser) return void this.#showEnded(session, signal)
+      this.#close()
+      this.#show(isOfOtherUser ? {} : { login })
+      if (isOfOtherUser || login === 'signing out') void this.#refresh()
+    })
+    if (signal.aborted) following()
+    else signal.addEventListener('abort', following)
+  }
+
+  /** An app that now goes to its login page would cut off the calls that are under way. */
+  async #showEnded(session: Session, signal: AbortSignal): Promise<void> {
+    do {
+      await until(session.sync(), state => state !== 'saving', signal)
+      // The app's next call begins as soon as its last one has resolved.
+      await pause(realSurroundings, 0, signal)
+    } while (session.sync().snapshot() === 'saving' && !signal.aborted)
+    if (!signal.aborted && session.login().snapshot() === 'ended') this.#show({ login: 'ended' })
+  }
+
+  #close(): void {
+    this.#following?.abort()
+    if (this.#session !== undefined) this.#closing = this.#session.close().catch(() => undefined)
+    this.#session = undefined
+  }
+
+  #isOfOtherUser({ user }: Session): boolean {
+    const remembered = this.#memory.read()
+    return remembered.login === 'active' && remembered.user !== user
+  }
+
+  #failed(cause: unknown): void {
+    const error = isStoreError(cause)
+      ? cause
+      : new StoreError('ERR_INTERNAL', 'The session could not be opened. See the cause.', { cause })
+    // A first visit knows nothing without the server, and its user may well be logged in.
+    const login = this.#loginWithoutSession()
+    this.#show({ login: login === 'signed out' ? undefined : login, error })
+    if (error.code !== 'ERR_NETWORK') return
+    const { signal } = (this.#retry = new AbortController())
+    void pauseAfter(++this.#failures, signal).then(() =>
+      signal.aborted ? undefined : this.#refresh()
+    )
+  }
+
+  #loginWithoutSession(): LoginState | undefined {
+    const { login } = this.#memory.read()
+    return login === 'active' ? undefined : login
+  }
+
+  #show({ session, login, error }: Partial<SessionView>): void {
+    this.#view.set({ session, login, error, refresh: this.#refresh })
+  }
+}

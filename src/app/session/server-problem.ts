@@ -1,0 +1,31 @@
+/** Tells the user why nothing is sent while the server runs on another folder than it should. */
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { cell, type Live } from '../../store/support/live.ts'
+import { following } from '../runtime/work.ts'
+import type { ServerProblem, SessionProblem } from './types.ts'
+
+export function withServerProblem(
+  ofWork: Live<readonly SessionProblem[]>,
+  lostData: Live<StoreError | undefined>,
+  peer: Peer
+): Live<readonly SessionProblem[]> {
+  const dismissed = cell<StoreError | undefined>(undefined)
+  const problemOf = (refusal: StoreError): ServerProblem => ({
+    id: 'server',
+    kind: 'server',
+    reason: 'The server has lost its data. Your work stays on this device until it is restored.',
+    error: refusal,
+    // If the server still keeps this device away, the problem stays listed.
+    retry: () => peer.renewTicket().catch(() => undefined),
+    discard: async () => dismissed.set(refusal)
+  })
+  let last: { work: unknown; error: StoreError; all: readonly SessionProblem[] } | undefined
+  return following([ofWork, lostData, dismissed], () => {
+    const [work, error] = [ofWork.snapshot(), lostData.snapshot()]
+    if (error === undefined || error === dismissed.snapshot()) return work
+    if (last?.work !== work || last.error !== error)
+      last = { work, error, all: [...work, problemOf(error)] }
+    return last.all
+  })
+}

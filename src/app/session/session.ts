@@ -1,0 +1,203 @@
+/** Opens the peer, the actions and the files of whoever is logged in, and signs that user out. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { ForgetResult } from '../../store/api/device.ts'
+import { usersOfPeers } from '../../store/api/first-value.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import type { Live } from '../../store/support/live.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { actionsOf } from '../actions/calls.ts'
+import type { Actions } from '../actions/types.ts'
+import { failureListeners } from '../files/remote.ts'
+import type { Files, FilesOptions } from '../files/types.ts'
+import { following } from '../runtime/work.ts'
+import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
+import { problemsOfDevice, stateOfDevice } from './all-work.ts'
+import { Login } from './login.ts'
+import { filesPath, meshPath } from './mesh-paths.ts'
+import { storageOf } from './neighbours.ts'
+import { withServerProblem } from './server-problem.ts'
+import type { LoginState, Session, PageOptions, SessionProblem } from './types.ts'
+
+/** What a session needs of its platform. */
+export interface Openers {
+  readonly createPeer: (options: PeerOptions) => Promise<Peer>
+  readonly openFiles: (options: FilesOptions) => Promise<Files>
+}
+
+/** Waits after the failure with this number, from 1, before the app server is asked again. */
+export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
+  const waitMs = backoffMs(realSurroundings, failures, { firstMs: 1000, longestMs: 5000 })
+  return pause(realSurroundings, waitMs, signal)
+}
+
+export async function openSessionOn(
+  { createPeer, openFiles }: Openers,
+  options: PageOptions
+): Promise<Session | undefined> {
+  mustBeValid(options)
+  const login = new Login(options)
+  const account = await login.account()
+  login.tellRenderedRows(account?.user)
+  if (account === undefined) return undefined
+  const { cluster = account.cluster, url, join = meshPath } = options
+  const { files: filesOptions = url === undefined ? filesPath : '/files' } = options
+  const { user, authority } = account
+  if (cluster === undefined)
+    throw new StoreError('ERR_OPTIONS', 'With your own sessionHandler, give the option cluster.')
+  const usualStorage = await storageOf(login.memory.url, cluster, account)
+  const storage = options.storage?.(user) ?? usualStorage
+  const peer = await createPeer({
+    ...options.peer,
+    cluster,
+    authority,
+    storage,
+    join,
+    ticket: ({ peerId, signal }) => login.ticket(account, peerId, signal)
+  })
+  // A ticket outlasts its login, so a request for a file may be the first to meet the end.
+  failureListeners.set(peer, error => login.explained(user, error))
+  try {
+    const files = await openFiles({
+      ...(typeof filesOptions === 'string' ? { url: filesOptions } : filesOptions),
+      storage,
+      user,
+      peer,
+      headers: () => login.server.headers(user)
+    })
+    usersOfPeers.set(peer, user)
+    makeWaitingEdits(peer)
+    return new UserSession(login, user, peer, files)
+  } catch (error) {
+    await peer.stop()
+    throw error
+  }
+}
+
+export function mustBeValid(options: PageOptions): void {
+  const functions = ['logOut', 'headers', 'storage']
+  const names = ['cluster', 'url', 'join', 'files', 'peer', ...functions]
+  const reader = new OptionReader('session options', options, names)
+  for (const name of ['cluster', 'url']) reader.text(name, '', 4096)
+  for (const name of functions)
+    if (!['undefined', 'function'].includes(typeof reader.get(name)))
+      reader.problem('ERR_OPTIONS', `${name} must be a function`)
+  reader.finish()
+  if (typeof addEventListener !== 'function')
+    throw new StoreError('ERR_USAGE', 'A session needs a page. On a server, use createPeer.')
+}
+
+class UserSession implements Session {
+  readonly user: string
+  readonly peer: Peer
+  readonly actions: Actions
+  readonly files: Files
+  readonly #login: Login
+  readonly #state: Live<SyncState>
+  readonly #problems: Live<readonly SessionProblem[]>
+  readonly #loginState: Live<LoginState>
+  readonly #closed = new AbortController()
+  /** The calls of `signOut` in this tab that have not deleted the data yet. */
+  #signOuts = 0
+
+  constructor(login: Login, user: string, peer: Peer, files: Files) {
+    this.user = user
+    this.peer = peer
+    this.actions = actionsOf(peer, user)
+    this.files = files
+    this.#login = login
+    this.#state = stateOfDevice(peer)
+    this.#problems = withServerProblem(
+      problemsOfDevice(peer) as Live<readonly SessionProblem[]>,
+      login.server.lostData,
+      peer
+    )
+    this.#loginState = following([login.memory.changes, peer.stopped()], () => this.#readLogin())
+    const { signal } = this.#closed
+    // This listener is the first, so no screen says 'signed out' before the login has ended.
+    signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
+    signal.addEventListener('abort', this.#followLogin())
+    addEventListener('beforeunload', this.#beforeUnload, { signal })
+  }
+
+  sync(): Live<SyncState> {
+    return this.#state
+  }
+
+  problems(): Live<readonly SessionProblem[]> {
+    return this.#problems
+  }
+
+  login(): Live<LoginState> {
+    return this.#loginState
+  }
+
+  async signOut(options?: Parameters<Session['signOut']>[0]): Promise<ForgetResult> {
+    new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
+    this.#signOuts += 1
+    // Work that is taken during a wait would be given up, and the user has not been told of it.
+    const timeoutMs = options?.timeoutMs ?? (options?.force === true ? 0 : undefined)
+    const result = await this.peer
+      .forget({ ...options, timeoutMs })
+      .finally(() => (this.#signOuts -= 1))
+    if (!(await this.#logOut(() => this.#login.logOut()))) void this.#logOutLater()
+    return result
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort()
+    await Promise.all([this.files.close(), this.peer.stop()])
+  }
+
+  /** Resolves to true if the login has ended. */
+  async #logOut(attempt: () => Promise<unknown>): Promise<boolean> {
+    const isDue = (): boolean => this.#login.memory.read().login === 'signing out'
+    if (isDue()) await attempt().catch(() => undefined)
+    return !isDue()
+  }
+
+  /** Somebody else may have logged in meanwhile, so each attempt first asks who that is. */
+  async #logOutLater(): Promise<void> {
+    const { signal } = this.#closed
+    for (let failures = 1; ; failures++) {
+      await pauseAfter(failures, signal)
+      if (signal.aborted || (await this.#logOut(() => this.#login.account()))) return
+    }
+  }
+
+  get #isForgotten(): boolean {
+    return this.peer.stopped().snapshot()?.details['isForgotten'] === true
+  }
+
+  #readLogin(): LoginState {
+    const { memory } = this.#login
+    const { login } = memory.read()
+    if (login === 'signing out') return login
+    if (this.#isForgotten) return 'signed out'
+    return memory.isActive(this.user) ? 'active' : 'ended'
+  }
+
+  readonly #peerStopped = (reason: StoreError | undefined): void => {
+    if (reason === undefined) return
+    if (this.#isForgotten && this.#signOuts > 0) this.#login.forgotten(this.user)
+    void this.files.close()
+  }
+
+  /** The user has logged in again in another tab, so the unsent work need not wait any longer. */
+  #followLogin(): () => void {
+    let before = this.#readLogin()
+    return this.#loginState.subscribe(login => {
+      // The peer tries again by itself if this fails.
+      if (login === 'active' && before === 'ended') this.peer.renewTicket().catch(() => undefined)
+      before = login
+      this.#login.tellRenderedRows(login === 'active' ? this.user : undefined)
+    })
+  }
+
+  /** An edit needs a moment to reach the disk. */
+  readonly #beforeUnload = (event: Event): void => {
+    if (this.#state.snapshot() === 'saving') event.preventDefault()
+  }
+}

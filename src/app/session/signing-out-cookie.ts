@@ -1,0 +1,44 @@
+/**
+ * Ada signs out offline, so her login's cookie stays valid until a page can call `logOut`. The
+ * server would render her rows for whoever opens the app next. This cookie tells it not to.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { appsOf } from './neighbours.ts'
+
+/** The longest that browsers keep any cookie. */
+const lifetimeSeconds = 400 * 86_400
+
+/** The `authority` tells two apps of one origin apart whose clusters have the same name. */
+const nameOf = (cluster: string, authority?: string): string =>
+  `dynamesh-signing-out-${toHex(utf8(cluster))}${authority === undefined ? '' : `-${toHex(utf8(authority))}`}`
+
+/** For the app at `url`. `undefined` says that nobody is signing out. */
+export function noteSigningOut(url: string, cluster: string, user: string | undefined): void {
+  const apps = appsOf(cluster)
+  if (apps.every(app => app.url === url)) return setCookie(nameOf(cluster), user)
+  const own = apps.find(app => app.url === url)
+  // It may have set this one before its neighbour came.
+  if (own?.suffix === '') setCookie(nameOf(cluster), undefined)
+  if (own !== undefined) setCookie(nameOf(cluster, own.authority), user)
+}
+
+function setCookie(name: string, user: string | undefined): void {
+  const seconds = user === undefined ? 0 : lifetimeSeconds
+  try {
+    document.cookie = `${name}=${toHex(utf8(user ?? ''))}; path=/; max-age=${seconds}`
+  } catch {
+    // A page that may set no cookie, as in a sandbox, has no login by a cookie either.
+  }
+}
+
+export function isSigningOut(
+  { headers }: Request,
+  { cluster, authority }: { readonly cluster: string; readonly authority: string },
+  user: string
+): boolean {
+  const cookies = headers.get('cookie')?.split(/[;,]\s*/) ?? []
+  return [nameOf(cluster), nameOf(cluster, authority)].some(name =>
+    cookies.includes(`${name}=${toHex(utf8(user))}`)
+  )
+}

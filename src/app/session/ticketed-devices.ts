@@ -1,0 +1,110 @@
+/**
+ * The devices of each user that may hold a valid ticket. They are a list in the cluster, so every
+ * app server knows them, and they expire with their tickets.
+ */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { userInKey } from '../../store/support/user-name.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { Refusal } from '../http/failures.ts'
+
+/**
+ * A user names the peer ids. Each can hold one of a server's connections, and takes a place in its
+ * table of ended tickets at every `renew`.
+ */
+export const devicesOfUser = { connected: 100, most: 1000 } as const
+/** How long a ticket lasts whose device the servers could not note. */
+const unlistedLifetimeMs = 60_000
+const unlistedUsersMax = 10_000
+/** The last ticket of a period ends with the next one. The third is for clocks that differ. */
+const periodsOfNote = 3
+
+export class TicketedDevices {
+  readonly #peer: Peer
+  readonly #lifetimeMs: number
+  readonly #devicesMax: number
+  /**
+   * For each user, the devices that full servers could not note, with the time of their last ticket.
+   * Only this app server can end their tickets.
+   */
+  readonly #unlisted = new RecentMap<string, Map<string, number>>(unlistedUsersMax)
+  /** For each user, the requests under way, whose devices the list may not show to each other. */
+  readonly #adding = new Map<string, { requests: number; readonly peerIds: Set<string> }>()
+
+  constructor(peer: Peer, lifetimeMs: number, devicesMax: number) {
+    this.#peer = peer
+    this.#lifetimeMs = lifetimeMs
+    this.#devicesMax = devicesMax
+  }
+
+  /**
+   * A device has one item for each period of a ticket's lifetime. An item is never renewed, so its
+   * expiry cannot meet a renewal, and most tickets need no write.
+   *
+   * Resolves to how long the ticket may last. A user must get into a full server to make room
+   * there, but the `renew` of another app server misses her device. So that ticket is short.
+   */
+  async add(user: string, peerId: string): Promise<number> {
+    const adding = this.#adding.get(user) ?? { requests: 0, peerIds: new Set<string>() }
+    this.#adding.set(user, adding)
+    adding.requests += 1
+    try {
+      return await this.#add(user, peerId, adding.peerIds)
+    } finally {
+      if (--adding.requests === 0) this.#adding.delete(user)
+    }
+  }
+
+  async endTickets(user: string): Promise<void> {
+    const items = await this.#itemsOf(devicesListOf(user), majorityOf(this.#peer).read)
+    const peerIds = new Set(items.map(peerIdOf))
+    for (const [peerId, signedMs] of this.#unlistedOf(user))
+      if (signedMs + 2 * unlistedLifetimeMs > Date.now()) peerIds.add(peerId)
+    const options = { lifetimeMs: this.#lifetimeMs }
+    await Promise.all([...peerIds].map(peerId => this.#peer.expireTickets(peerId, options)))
+  }
+
+  async #add(user: string, peerId: string, added: Set<string>): Promise<number> {
+    const period = Math.floor(Date.now() / this.#lifetimeMs)
+    const [list, item] = [devicesListOf(user), `${peerId}:${period}`]
+    const items = await this.#itemsOf(list, {})
+    if (items.includes(item)) return this.#lifetimeMs
+    const known = new Set([...items.map(peerIdOf), ...this.#unlistedOf(user).keys(), ...added])
+    if (!known.has(peerId) && known.size >= this.#devicesMax)
+      throw new Refusal(
+        429,
+        'ERR_OVERLOADED',
+        `${known.size} devices have had tickets of this user lately. ` +
+          `Try again later, or set the session's option devicesMax, up to ${devicesOfUser.most}.`
+      )
+    added.add(peerId)
+    const expiresAt = (period + periodsOfNote) * this.#lifetimeMs
+    try {
+      await this.#peer.put([list, item], null, '', { expiresAt })
+      return this.#lifetimeMs
+    } catch (error) {
+      if (!isStoreError(error) || error.code === 'ERR_CLOSED') throw error
+      this.#unlisted.set(user, this.#unlistedOf(user).set(peerId, Date.now()))
+      return Math.min(this.#lifetimeMs, unlistedLifetimeMs)
+    }
+  }
+
+  /** Such a device counts for as long as its note would have. */
+  #unlistedOf(user: string): Map<string, number> {
+    const devices = this.#unlisted.get(user) ?? new Map<string, number>()
+    for (const [peerId, signedMs] of devices)
+      if (signedMs + periodsOfNote * this.#lifetimeMs <= Date.now()) devices.delete(peerId)
+    return devices
+  }
+
+  async #itemsOf(list: string, quorum: { r?: number; sloppy?: boolean }): Promise<string[]> {
+    // Requests to several app servers at the same moment can pass the bound together.
+    const { entries } = await this.#peer.range(list, { ...quorum, limit: 10 * devicesOfUser.most })
+    return entries.map(({ itemText = '' }) => itemText)
+  }
+}
+
+const peerIdOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
+
+export const devicesListOf = (user: string): string => `@devices:${userInKey(user)}`

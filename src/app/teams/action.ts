@@ -1,0 +1,89 @@
+/** The action by which a page changes a team. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { reasonOf as messageOf } from '../../store/support/text.ts'
+import { defineAction, refuse, type ActionDefinitions } from '../actions/definition.ts'
+import { takePlace } from '../quota/founding.ts'
+import { generationOf, hashOf } from '../model/ids.ts'
+import { checkedInput, type Input } from './inputs.ts'
+import { isProof } from './invitations.ts'
+import type { Memberships } from '../members/memberships.ts'
+import { reasonOf, type TeamRefusal } from '../model/refusals.ts'
+import type { Change } from '../members/roster.ts'
+import { aboutId, actionName, teamListOf, userListOf } from '../members/stored.ts'
+
+const input: StandardSchemaV1<unknown, Input> = {
+  '~standard': {
+    version: 1,
+    vendor: 'dynamesh',
+    validate: given => {
+      try {
+        return { value: checkedInput(given) }
+      } catch (error) {
+        return { issues: [{ message: messageOf(error) }] }
+      }
+    }
+  }
+}
+
+export function teamActions(memberships: Memberships): ActionDefinitions {
+  const { peer } = memberships
+  return {
+    [actionName]: defineAction({
+      input,
+      // Only the roster can say whether a change is allowed, so it is made here. The roster knows a
+      // repeated request by its id.
+      async decide(asked, { user, peerId, id }) {
+        const [{ team }, change] = [asked, changeOf(asked, user)]
+        if (typeof change === 'string') return refuse(reasonOf(change))
+        const refusal =
+          change.type === 'found' ? await takePlace(memberships, user, team) : undefined
+        if (refusal !== undefined) return refuse(reasonOf(refusal))
+        const request = hashOf(JSON.stringify([user, peerId, id, asked]))
+        const outcome = await memberships.agree(team, change, user, request)
+        return outcome.refusal === undefined
+          ? { team, users: outcome.users }
+          : refuse(reasonOf(outcome.refusal))
+      },
+      async apply({ team, users }, { user, update }) {
+        await memberships.settle(team, users)
+        // These write nothing. They make the sender's page read the rows before its call resolves.
+        const [ofTeam, unchanged] = [teamListOf(peer, team), (): undefined => undefined]
+        await Promise.all([
+          update(userListOf(peer, user), team, unchanged),
+          ...[aboutId, ...users.map(hashOf)].map(row => update(ofTeam, row, unchanged))
+        ])
+      }
+    })
+  }
+}
+
+/** The sender's name comes from her ticket, so she founds and joins only for herself. */
+function changeOf(asked: Input, user: string): Change | TeamRefusal {
+  switch (asked.type) {
+    case 'found':
+      return generationOf(asked.team, user) === undefined
+        ? 'not the founder'
+        : { type: 'found', name: asked.name, user }
+    case 'rename':
+      return { type: 'rename', name: asked.name }
+    case 'join':
+      return isProof(asked, user) ? { type: 'join', id: asked.id, user } : 'no invitation'
+    case 'invite':
+      return inviting(asked)
+    case 'withdraw':
+    case 'set-role':
+    case 'remove':
+    case 'delete':
+      return asked
+  }
+}
+
+/** The server's clock counts, because that of a device may be wrong. */
+export function inviting({
+  id,
+  role,
+  lifetimeMs
+}: Omit<Extract<Input, { type: 'invite' }>, 'type' | 'team'>): Change {
+  return { type: 'invite', id, role, expiresAt: Math.floor(realSurroundings.wallMs()) + lifetimeMs }
+}

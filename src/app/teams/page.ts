@@ -1,0 +1,228 @@
+/** The teams of a page's user: the rows of the servers, with the teams that it has just founded. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { until, type Live } from '../../store/support/live.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { actionsOf } from '../actions/calls.ts'
+import type { Actions } from '../actions/types.ts'
+import type { OpenModel, PageUser } from '../model/checked-model.ts'
+import { following } from '../runtime/work.ts'
+import { liveSpace } from '../quota/page.ts'
+import type { SpaceState } from '../model/quota-types.ts'
+import { teamsMaxOf } from '../members/grants.ts'
+import { generationOf, newTeamId, userGroup } from '../model/ids.ts'
+import { checkedInput, type Input } from './inputs.ts'
+import { proofOf } from './invitations.ts'
+import { errorOf, errorOfReason } from '../model/refusals.ts'
+import { checkedRules, type CheckedRules, type AppRules } from '../model/rules.ts'
+import { aboutId, actionName, membersIn, teamListOf } from '../members/stored.ts'
+import {
+  canInTeam,
+  canOutsideTeams,
+  questionOf,
+  teamOf,
+  type TeamFacts,
+  type TeamParts
+} from './team.ts'
+import { ticketedTeams, type Ticketed } from './ticketed-teams.ts'
+import type { MembersState, Team, Teams, TeamsState } from '../members/types.ts'
+
+/** A session, or any peer whose ticket has the user's grants and `actionGrants`. */
+export interface TeamSession {
+  readonly peer: Peer
+  readonly user: string
+}
+
+const opened = new WeakMap<Peer, WeakMap<AppRules, Map<string, Teams>>>()
+
+/**
+ * Returns the teams of a session's user. Each call with the same session and rules returns the same
+ * object. Call it when the page opens, so that the device has the teams when it is offline.
+ *
+ * @example const own = teamsOf(session, rules)
+ */
+export function teamsOf<Rules extends AppRules>(session: TeamSession, rules: Rules): Teams<Rules> {
+  const { peer, user } = Object(session) as Partial<TeamSession>
+  if (typeof peer?.collection !== 'function' || user === undefined)
+    throw new StoreError('ERR_OPTIONS', 'teamsOf needs a session, or { peer, user }.')
+  const checked = checkedRules(rules)
+  const ofPeer = opened.get(peer) ?? new WeakMap<AppRules, Map<string, Teams>>()
+  const ofRules = ofPeer.get(rules) ?? new Map<string, Teams>()
+  const teams = ofRules.get(user) ?? new PageTeams(peer, user, checked)
+  opened.set(peer, ofPeer.set(rules, ofRules.set(user, teams)))
+  return teams as unknown as Teams<Rules>
+}
+
+class PageTeams implements Teams, TeamParts {
+  readonly rules: CheckedRules
+  readonly user: string
+  readonly opened: OpenModel | undefined
+  readonly mine: undefined
+  readonly everyone: undefined
+  readonly #peer: Peer
+  readonly #actions: Actions
+  readonly #ticketed: Live<Ticketed>
+  readonly #live: Live<TeamsState>
+  readonly #signal: AbortSignal
+  readonly #members = new Map<string, Live<MembersState>>()
+  readonly #spaces = new Map<string | undefined, Live<SpaceState>>()
+  #state: TeamsState = { teams: [], isKnown: false, isFull: false, error: undefined }
+  #sources: readonly unknown[] = []
+
+  constructor(peer: Peer, user: string, rules: CheckedRules) {
+    this.rules = rules
+    this.user = user
+    this.opened = rules.model?.open(peer)
+    if (this.opened !== undefined) this.opened.page = this.#pageUser()
+    // Their types follow from the model, which `teamsOf` knows.
+    this.mine = this.opened?.user(user) as undefined
+    this.everyone = this.opened?.everyone as undefined
+    this.#peer = peer
+    this.#actions = actionsOf(peer, user)
+    this.#signal = endingWith(peer).signal
+    this.#ticketed = ticketedTeams(peer, user, rules)
+    this.#live = following([this.#ticketed, this.#actions.live()], () => this.#read())
+  }
+
+  readonly live: Teams['live'] = () => this.#live
+
+  readonly space: Teams['space'] = () => this.spaceOf(undefined)
+
+  readonly can: Teams['can'] = (verb, collection, entry, field) =>
+    canOutsideTeams(this, collection, questionOf(verb, entry, field))
+
+  readonly found: Teams['found'] = async name => {
+    if (this.rules.roles.size === 0) throw errorOf('no roles declared')
+    const { foundedMax = Infinity } = this.rules.space ?? {}
+    if (foundedMax === 0) throw errorOf('no founding')
+    // A device that is offline at its first start has an error here, and the first generation.
+    await until(
+      this.#ticketed,
+      ({ isKnown, error }) => isKnown || error !== undefined,
+      this.#signal
+    )
+    if (this.#read().isFull) throw errorOf('too many teams')
+    // Only the server knows the teams that she has founded and left.
+    const founded = this.#read().teams.filter(({ id }) => generationOf(id, this.user) !== undefined)
+    if (founded.length >= foundedMax) throw errorOf('too many founded')
+    const team = newTeamId(this.user, this.#ticketed.snapshot().generation)
+    await this.#send({ type: 'found', team, name })
+    return team
+  }
+
+  readonly join: Teams['join'] = async code => {
+    const proof = proofOf(code, this.user)
+    await this.ask({ type: 'join', ...proof })
+    return proof.team
+  }
+
+  async ask(input: Input): Promise<void> {
+    const id = await this.#send(input)
+    const { refusal } = await this.#actions.answer(id)
+    if (refusal === undefined) return until(this.#ticketed, now => !now.isRenewing, this.#signal)
+    // The caller learns of it, so the session need not list it. After a reload, it does.
+    await this.#actions.dismiss(id).catch(() => undefined)
+    throw errorOfReason(refusal.reason)
+  }
+
+  members(team: string): Live<MembersState> {
+    const members = this.#members.get(team) ?? this.#liveMembers(team)
+    this.#members.set(team, members)
+    return members
+  }
+
+  /** Without a team, it is the space of the user's private data. */
+  spaceOf(team: string | undefined): Live<SpaceState> {
+    const [kind, id] =
+      team === undefined ? ['user' as const, userGroup(this.user)] : ['team' as const, team]
+    const space = this.#spaces.get(team) ?? liveSpace(this.#peer, this.rules.space, kind, id)
+    this.#spaces.set(team, space)
+    return space
+  }
+
+  #pageUser(): PageUser {
+    const teamWith = (id: string): Team | undefined =>
+      this.#read().teams.find(each => each.id === id)
+    return {
+      user: this.user,
+      roleIn: id => teamWith(id)?.role,
+      can: (id, collection, question) => {
+        if (id === undefined) return canOutsideTeams(this, collection, question)
+        const team = teamWith(id)
+        return team !== undefined && canInTeam(this, team, collection, question)
+      }
+    }
+  }
+
+  /** A removal need not wait for a video. The user's own uploads need her rights, so losing those does. */
+  #send(input: Input): Promise<string> {
+    const waitForFiles = 'user' in input && input.user === this.user
+    return this.#actions.send(actionName, checkedInput(input), { waitForFiles })
+  }
+
+  #read(): TeamsState {
+    const [ticketed, { waiting }] = [this.#ticketed.snapshot(), this.#actions.live().snapshot()]
+    if (this.#sources[0] === ticketed && this.#sources[1] === waiting) return this.#state
+    this.#sources = [ticketed, waiting]
+    const { memberships, isKnown, error } = ticketed
+    const teamsMax = teamsMaxOf(this.rules)
+    const facts = new Map<string, TeamFacts>(
+      memberships.map(({ id, name, role }, at) => [
+        id,
+        { id, name, role, isNew: false, isBeyondLimit: at >= teamsMax }
+      ])
+    )
+    for (const action of waiting) {
+      const input = action.name === actionName ? (action.input as Input) : undefined
+      if (input?.type !== 'found' || facts.has(input.team)) continue
+      const { team: id, name } = input
+      facts.set(id, { id, name, role: this.rules.founderRole, isNew: true, isBeyondLimit: false })
+    }
+    const old = this.#state
+    const shown = new Map(old.teams.map(team => [team.id, team]))
+    const teams = [...facts.values()].map(each => {
+      const team = shown.get(each.id)
+      return team !== undefined && hasFacts(team, each) ? team : teamOf(this, each)
+    })
+    const isSame =
+      teams.length === old.teams.length && teams.every((team, at) => team === old.teams[at])
+    if (isSame && isKnown === old.isKnown && error === old.error) return old
+    this.#state = {
+      teams: isSame ? old.teams : teams,
+      isKnown,
+      isFull: teams.length >= teamsMax,
+      error
+    }
+    return this.#state
+  }
+
+  #liveMembers(team: string): Live<MembersState> {
+    const rows = teamListOf(this.#peer, team).live()
+    let last: { readonly sources: readonly unknown[]; readonly state: MembersState } | undefined
+    return following([rows, this.#live], () => {
+      const shown = rows.snapshot()
+      const isNew = this.#read().teams.some(each => each.id === team && each.isNew)
+      if (last?.sources[0] === shown && last.sources[1] === isNew) return last.state
+      const { entries, isKnown, error } = shown
+      const { invitations = [] } = entries.find(({ id }) => id === aboutId)?.value ?? {}
+      const founder = { user: this.user, role: this.rules.founderRole, isLastAdmin: true }
+      const nowMs = realSurroundings.wallMs()
+      const state = isNew
+        ? { members: [founder], invitations: [], isKnown: true, error: undefined }
+        : {
+            members: membersIn(this.rules, entries),
+            invitations: invitations.filter(({ expiresAt }) => expiresAt > nowMs),
+            isKnown,
+            error
+          }
+      last = { sources: [shown, isNew], state }
+      return state
+    })
+  }
+}
+
+function hasFacts({ id, name, role, isNew, isBeyondLimit }: Team, facts: TeamFacts): boolean {
+  return isSameData({ id, name, role, isNew, isBeyondLimit }, facts)
+}

@@ -1,0 +1,261 @@
+/** The teams in a back end: the grants of a user, the back end's own calls, and erasing. */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { TicketGrant } from '../../store/api/access.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { lastRestore } from '../../store/support/restore-mark.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import type { InnerFilesHandler } from '../files/server/handler.ts'
+import { Refusal } from '../http/failures.ts'
+import { enforceRules, type Enforcement } from '../validation/enforce.ts'
+import type { Counts } from '../quota/counts.ts'
+import type { Account } from '../quota/ledger.ts'
+import { spacesOf } from '../quota/team-files.ts'
+import { inviting, teamActions } from './action.ts'
+import { eraseDeletedTeams, type NamesUnder } from '../members/erasing.ts'
+import { grantsFor, teamsMaxOf } from '../members/grants.ts'
+import { generationOf, isChosenId, isTeamId, randomDigits } from '../model/ids.ts'
+import { lifetimeOf, mustBe } from './inputs.ts'
+import { invitationOfPass, newInvitation } from './invitations.ts'
+import { teamLimits } from '../model/team-limits.ts'
+import { Memberships } from '../members/memberships.ts'
+import { errorOf } from '../model/refusals.ts'
+import { settleRestoredLinks } from '../members/restored-links.ts'
+import type { Change } from '../members/roster.ts'
+import { checkedRules, mustBeRole, type AppRules } from '../model/rules.ts'
+import {
+  aboutId,
+  allTeamsOf,
+  teamListOf,
+  generationIn,
+  membershipsIn,
+  membersIn
+} from '../members/stored.ts'
+import type { ServeTeamsOptions, TeamServer } from '../members/types.ts'
+import { changeByBackEnd, settleLeftChanges } from '../members/unsettled.ts'
+
+/** What `startServer` and `serveUsers` need beside the public calls. */
+export interface InnerTeamServer extends TeamServer<AppRules> {
+  readonly memberships: Memberships
+  readonly enforcement: Enforcement
+  /**
+   * `ofFile` is given for the request for a file. It leaves out the teams that the request is not
+   * about, and so saves their reads.
+   */
+  grantsOf(
+    this: void,
+    user: string,
+    own?: readonly TicketGrant[],
+    ofFile?: (team: string) => boolean
+  ): Promise<readonly TicketGrant[]>
+}
+
+export function serveTeamsOn(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  declared: AppRules,
+  options: ServeTeamsOptions
+): InnerTeamServer {
+  const rules = checkedRules(declared)
+  mustBeValid(options)
+  const memberships = new Memberships(peer, rules, async user => void (await options.renew(user)))
+  const ending = endingWith(peer)
+  const { files, onError = print } = options
+  const report = (error: unknown): void => {
+    try {
+      onError(error)
+    } catch (thrown) {
+      print(thrown)
+    }
+  }
+  const enforcement = enforceRules(namesUnder, peer, rules, options.onError && report)
+  const { counts } = enforcement
+  // An app may give an object of its own, which only erases files.
+  const { shareWith } = Object(files) as Partial<InnerFilesHandler>
+  const filesOf = shareWith?.(spacesOf(memberships, counts))
+  if (counts !== undefined) counts.filesOf = filesOf
+  eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
+  settleLeftChanges({ memberships, onError: report, signal: ending.signal })
+  void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
+
+  async function make(team: string, change: Change): Promise<void> {
+    mustBe.team(team)
+    const outcome = await changeByBackEnd(memberships, team, change)
+    if (outcome.refusal !== undefined) throw errorOf(outcome.refusal)
+    await backedUp(peer)
+  }
+
+  return {
+    actions: teamActions(memberships),
+    memberships,
+    enforcement,
+    all: allTeamsOf(peer),
+    grantsOf: (user, own = [], ofFile) =>
+      grantsOf(memberships, user, own, ofFile).catch(unavailable),
+    // The team often comes from an action's input, and a rule should refuse that, and not fail.
+    roleOf: async (team, user) => {
+      mustBe.user(user)
+      return isTeamId(team) ? memberships.roleOf(team, user) : undefined
+    },
+    teamsOf: async user =>
+      membershipsIn(await memberships.rowsOfUser(user)).map(({ id, name, role }) => ({
+        id,
+        name,
+        role
+      })),
+    members: async team =>
+      isTeamId(team) ? membersIn(rules, await memberships.rowsOfTeam(team)) : [],
+    found: async (user, name, given) => {
+      const reader = new OptionReader('found options', given, ['id'])
+      const id = reader.get('id') ?? randomDigits() + randomDigits()
+      if (!isChosenId(id))
+        reader.problem('ERR_OPTIONS', 'id must have 1..36 letters, digits, _ and -, and no - first')
+      reader.finish()
+      mustBe.user(user)
+      mustBe.name(name)
+      await make(id as string, { type: 'found', name, user })
+      return id as string
+    },
+    add: async (team, given, role) => {
+      const users = [...new Set([given].flat())]
+      if (users.length > teamLimits.members) throw errorOf('too many members')
+      for (const user of users) mustBe.user(user)
+      mustBeRole(rules, role)
+      // A job that copies a directory still has the erased name, and the others need their places.
+      const erased = await memberships.erasedAmong(users)
+      await make(team, { type: 'add', users: users.filter(user => !erased.has(user)), role })
+      if (erased.size > 0) throw errorOf('erased user')
+    },
+    remove: async (team, user) => {
+      mustBe.user(user)
+      await make(team, { type: 'remove', user })
+    },
+    invite: async (team, role, given) => {
+      mustBe.team(team)
+      mustBeRole(rules, role)
+      const [invitation, lifetimeMs] = [newInvitation(team), lifetimeOf(given)]
+      await make(team, inviting({ id: invitation.id, role, lifetimeMs }))
+      return invitation
+    },
+    isGuestPass: async pass => {
+      const invitation = invitationOfPass(pass)
+      if (invitation === undefined) return false
+      const { value } = await teamListOf(peer, invitation.team).get(aboutId, memberships.strict)
+      return (value?.invitations ?? []).some(
+        ({ id, expiresAt }) => id === invitation.id && expiresAt > Date.now()
+      )
+    },
+    withdraw: async (team, id) => {
+      mustBe.id(id)
+      await make(team, { type: 'withdraw', id })
+    },
+    rename: async (team, name) => {
+      mustBe.name(name)
+      await make(team, { type: 'rename', name })
+    },
+    delete: team => make(team, { type: 'delete' }),
+    setSpace: async (team, bytesMax) => {
+      if (bytesMax !== undefined && !(Number.isSafeInteger(bytesMax) && bytesMax >= 0))
+        throw new StoreError('ERR_OPTIONS', 'setSpace needs a whole number of bytes, or undefined.')
+      const [{ ledger }, account] = await accountOfTeam(counts, team)
+      account.set('bound', bytesMax ?? null)
+      await ledger.save(account)
+    },
+    spaceOf: async team => {
+      const [counted, { name, bytes }] = await accountOfTeam(counts, team)
+      return { bytes, bytesMax: counted.bytesMaxOf(name) }
+    },
+    stop: () => {
+      ending.abort()
+      void enforcement.stop()
+    }
+  }
+}
+
+async function accountOfTeam(
+  counts: Counts | undefined,
+  team: string
+): Promise<readonly [Counts, Account]> {
+  mustBe.team(team)
+  if (counts === undefined)
+    throw new StoreError('ERR_USAGE', 'Space is not counted. Give the model the option space: {}.')
+  const account = await counts.team(team)
+  if (account === undefined) throw errorOf('no team')
+  return [counts, account]
+}
+
+/**
+ * A crash or a restore can leave the user's list and a team's list at different changes. So a user
+ * gets only what both give, and never a right that the list of members does not show.
+ */
+async function grantsOf(
+  memberships: Memberships,
+  user: string,
+  own: readonly TicketGrant[],
+  ofFile: ((team: string) => boolean) | undefined
+): Promise<readonly TicketGrant[]> {
+  const { rules } = memberships
+  const [rows, { rolledBackAtMs: restoredMs }] = await Promise.all([
+    memberships.rowsOfUser(user),
+    lastRestore(memberships.peer, memberships.strict)
+  ])
+  // A user with more teams than fit keeps the earlier ones, and so is never locked out of the app.
+  const held = membershipsIn(rows).slice(0, teamsMaxOf(rules, own.length))
+  const teams = await Promise.all(
+    held
+      .filter(({ id }) => ofFile?.(id) !== false)
+      .map(async ({ id, role }) => ({ id, role, shown: await memberships.roleOf(id, user) }))
+  )
+  const present = generationIn(rows)
+  const roles = [
+    ...rows.map(({ id, value }) => [id, value.role] as const),
+    ...teams.map(({ id, shown }) => [id, shown] as const)
+  ]
+  const hasLostOne = roles.some(
+    ([id, role]) => role !== rules.founderRole && generationOf(id, user) === present
+  )
+  // A backup may have a generation that had ended. Generations leap to the time, so those from
+  // before a restore are all below its second. The end of a stream has each removal.
+  const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
+  const ended = hasLostOne ? Math.max(present, restored) : restored
+  const generation =
+    ended < present ? present : await memberships.endGeneration(user, ended).catch(unlessFull)
+  const heldRoles = teams.flatMap(({ id, role, shown }) =>
+    shown === undefined ? [] : [[id, role, shown] as const]
+  )
+  return [...own, ...grantsFor(rules, user, generation, heldRoles, ofFile !== undefined)]
+}
+
+/** A user must get into a full server to make room there. She founds no team offline meanwhile. */
+function unlessFull(error: unknown): undefined {
+  if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined
+  throw error
+}
+
+/** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
+function unavailable(error: unknown): never {
+  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw error
+  throw new Refusal(
+    503,
+    error.code,
+    "The servers do not answer, so the user's teams are not known."
+  )
+}
+
+function mustBeValid(options: ServeTeamsOptions): void {
+  const reader = new OptionReader('serveTeams options', options, ['renew', 'files', 'onError'])
+  if (typeof reader.get('renew') !== 'function')
+    reader.problem('ERR_OPTIONS', 'renew must be a function, such as that of a session handler')
+  if (typeof (reader.get('onError') ?? print) !== 'function')
+    reader.problem('ERR_OPTIONS', 'onError must be a function')
+  const files = reader.get('files')
+  if (files !== undefined && typeof Reflect.get(Object(files), 'deleteGroup') !== 'function')
+    reader.problem('ERR_OPTIONS', 'files must be a result of filesHandler')
+  reader.finish()
+}
+
+function print(error: unknown): void {
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a deleted team is still there.
+  console.error('dynamesh: finishing a change of a team has failed, and is tried again:', error)
+}

@@ -1,0 +1,96 @@
+/** The object for one team of a page's user. */
+import type { Live } from '../../store/support/live.ts'
+import type { OpenModel, Question } from '../model/checked-model.ts'
+import type { SpaceState } from '../model/quota-types.ts'
+import type { Verb } from '../model/access.ts'
+import { lifetimeOf, type Input } from './inputs.ts'
+import { newInvitation } from './invitations.ts'
+import { accessesOfRole, allows, mustBeRole, type CheckedRules } from '../model/rules.ts'
+import type { MembersState, Team, TeamInfo } from '../members/types.ts'
+
+export type TeamFacts = TeamInfo & Pick<Team, 'isNew' | 'isBeyondLimit'>
+
+export interface TeamParts {
+  readonly rules: CheckedRules
+  readonly user: string
+  /** Only with a model, and once the session is open. */
+  readonly opened?: OpenModel | undefined
+  /** Sends a change, and resolves when the page shows it. */
+  ask(input: Input): Promise<void>
+  members(team: string): Live<MembersState>
+  spaceOf(team: string): Live<SpaceState>
+}
+
+/** For a hook that gets only the team. */
+export const partsOfTeam: WeakMap<object, TeamParts> = new WeakMap()
+
+export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
+  const { rules, user } = parts
+  const { id: team } = facts
+  const calls: Team = {
+    ...facts,
+    can: (
+      verb: Verb | 'manage',
+      collection?: string,
+      entry?: AskedEntry,
+      field?: string | number
+    ) =>
+      verb === 'manage'
+        ? rules.adminRoles.has(facts.role)
+        : canInTeam(parts, facts, collection ?? '', questionOf(verb, entry, field)),
+    members: () => parts.members(team),
+    space: () => parts.spaceOf(team),
+    invite: async (role, options) => {
+      mustBeRole(rules, role)
+      const lifetimeMs = lifetimeOf(options)
+      const invitation = newInvitation(team)
+      await parts.ask({ type: 'invite', team, id: invitation.id, role, lifetimeMs })
+      return invitation
+    },
+    withdraw: id => parts.ask({ type: 'withdraw', team, id }),
+    setRole: async (member, role) => {
+      mustBeRole(rules, role)
+      await parts.ask({ type: 'set-role', team, user: member, role })
+    },
+    remove: member => parts.ask({ type: 'remove', team, user: member }),
+    leave: () => parts.ask({ type: 'remove', team, user }),
+    rename: name => parts.ask({ type: 'rename', team, name }),
+    delete: () => parts.ask({ type: 'delete', team })
+  }
+  // They are not enumerable, so a copy or the JSON of a team opens no collection.
+  const collections = parts.opened?.team(team) ?? {}
+  for (const name of Object.keys(collections))
+    Object.defineProperty(calls, name, { get: (): unknown => Reflect.get(collections, name) })
+  partsOfTeam.set(calls, parts)
+  return calls
+}
+
+type AskedEntry = string | Question['entry']
+
+export function questionOf(verb: Verb, entry?: AskedEntry, field?: string | number): Question {
+  return {
+    verb,
+    entry: typeof entry === 'object' || entry === undefined ? entry : { id: entry },
+    field: typeof field === 'number' ? undefined : field
+  }
+}
+
+export function canInTeam(
+  parts: Pick<TeamParts, 'rules' | 'user'>,
+  { role, isBeyondLimit }: TeamFacts,
+  collection: string,
+  question: Question
+): boolean {
+  const access = isBeyondLimit ? undefined : accessesOfRole(parts.rules, role).get(collection)
+  return allows(parts, [access, role], collection, question)
+}
+
+/** For a public collection, or the user's own group of a private one. */
+export function canOutsideTeams(
+  parts: Pick<TeamParts, 'rules' | 'user'>,
+  collection: string,
+  question: Question
+): boolean {
+  const access = parts.rules.private.get(collection) ?? parts.rules.public.get(collection)
+  return allows(parts, [access], collection, question)
+}

@@ -1,0 +1,73 @@
+/**
+ * A user's memberships, as far as the device's ticket has them. A row arrives a moment before the
+ * ticket with its grants. A page that showed the team then would draw buttons that are refused.
+ */
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { LiveEntries } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { cell, type Live } from '../../store/support/live.ts'
+import { generationOf } from '../model/ids.ts'
+import type { CheckedRules } from '../model/rules.ts'
+import {
+  generationIn,
+  membershipsIn,
+  userListOf,
+  type Membership,
+  type TeamRow
+} from '../members/stored.ts'
+
+interface Rights {
+  readonly generation: number
+  readonly roles: ReadonlyMap<string, string>
+}
+
+export interface Ticketed {
+  readonly memberships: readonly Membership[]
+  readonly generation: number
+  readonly isKnown: boolean
+  readonly isRenewing: boolean
+  readonly error: StoreError | undefined
+}
+
+/** It follows without a subscriber too, so that a device knows its generation when it is offline. */
+export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Live<Ticketed> {
+  const rows = userListOf(peer, user).live()
+  const unknown = { memberships: [], generation: 0, isKnown: false, isRenewing: false }
+  const ticketed = cell<Ticketed>({ ...unknown, error: undefined })
+  /** A peer fetches a ticket at its start, so the first rows count as held. */
+  let held: Rights | undefined
+  let isRenewing = false
+
+  function update(): void {
+    const { entries, isKnown, error } = rows.snapshot()
+    const wanted = rightsIn(entries)
+    if (isKnown) held ??= wanted
+    // It also renews for a loss, which a restore can cause without ending the ticket.
+    if (isKnown && !isRenewing && textOf(wanted) !== textOf(held ?? wanted)) void renew(wanted)
+    const { generation, roles } = held ?? wanted
+    const memberships = membershipsIn(entries).flatMap(membership => {
+      const isFounded = generationOf(membership.id, user) === generation
+      const role = roles.get(membership.id) ?? (isFounded ? rules.founderRole : undefined)
+      return role === undefined ? [] : [{ ...membership, role }]
+    })
+    ticketed.set({ memberships, generation, isKnown, isRenewing, error })
+  }
+
+  async function renew(wanted: Rights): Promise<void> {
+    isRenewing = true
+    // The peer tries again by itself if this fails.
+    await peer.renewTicket().catch(() => undefined)
+    ;[held, isRenewing] = [wanted, false]
+    update()
+  }
+
+  rows.subscribe(update)
+  return ticketed
+}
+
+function rightsIn(entries: LiveEntries<TeamRow>['entries']): Rights {
+  const roles = new Map(membershipsIn(entries).map(({ id, role }) => [id, role]))
+  return { generation: generationIn(entries), roles }
+}
+
+const textOf = ({ generation, roles }: Rights): string => JSON.stringify([generation, [...roles]])

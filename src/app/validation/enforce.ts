@@ -1,0 +1,62 @@
+/** All that a server does to hold clients to an app's rules, whether or not it serves the teams. */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Judge } from '../../dynamo/core/write-check.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { checkWrites } from '../../store/peer/operations/write-check.ts'
+import { endingWith } from '../runtime/stopping.ts'
+import { spaceJudge } from '../quota/check.ts'
+import { Counts } from '../quota/counts.ts'
+import type { NamesUnder } from '../members/erasing.ts'
+import type { CheckedRules } from '../model/rules.ts'
+import { judgeOf } from './server-check.ts'
+
+export interface Enforcement {
+  /** `undefined` for rules that need no check. */
+  readonly judge: Judge | undefined
+  /** Only with the option `space`. */
+  readonly counts: Counts | undefined
+  /**
+   * Saves the counts and ends the background work, which also ends with the peer. Await it before
+   * the peer stops, or the writes of the last moments wait for a recount. It never rejects.
+   */
+  stop(): Promise<void>
+}
+
+/** `onError` gets what the app's functions throw, and failures of counting. It must not throw. */
+export function enforceRules(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  rules: CheckedRules,
+  onError?: (error: unknown) => void
+): Enforcement {
+  const ending = endingWith(peer)
+  const { signal } = ending
+  const report = (error: unknown): void => {
+    if (!signal.aborted && !isPassing(error)) (onError ?? print)(error)
+  }
+  const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
+  // The judge of space counts each write that it lets pass, so it comes last.
+  const [ofModel, ofSpace] = [judgeOf(rules, onError), counts && spaceJudge(counts)]
+  const judge: Judge | undefined =
+    ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
+  if (judge !== undefined) checkWrites(peer, judge)
+  return {
+    judge,
+    counts,
+    stop: async () => {
+      ending.abort()
+      await counts?.ledger.saveAll()
+    }
+  }
+}
+
+/** An outage and a full server are reported elsewhere, and the count is tried again. */
+const isPassing = (error: unknown): boolean =>
+  isStoreError(error) &&
+  (['QuorumError', 'ClosedError'].includes(error.class) ||
+    ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code))
+
+function print(error: unknown): void {
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a bound may not hold.
+  console.error('dynamesh: counting the space of a team has failed, and is tried again:', error)
+}

@@ -1,0 +1,47 @@
+/**
+ * How a ticket tells a server who writes. The grant for the user's own list has the model's revision
+ * and her name as its label, and the grant for each team's list has her role. So no grant is added,
+ * and a user fits into as many teams as without a model.
+ */
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { grantsKey, grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { teamListName } from '../members/stored.ts'
+
+/** What a ticket says of its holder. One that an operator has issued by hand names no user. */
+export interface Holder {
+  readonly user: string | undefined
+  readonly revision: number
+  /** Those that the app's `login` has added. They come before the model's. */
+  readonly ownGrants: readonly Grant[]
+}
+
+const teamList = utf8(teamListName)
+const holders = new WeakMap<readonly Grant[], Holder>()
+
+export function holderOf(grants: readonly Grant[]): Holder {
+  const known = holders.get(grants)
+  if (known !== undefined) return known
+  const first = grants.findIndex(({ label }) => label !== undefined)
+  const [, revision = 0, user] = /^(\d+)\/(.*)$/s.exec(labelOf(grants[first]) ?? '') ?? []
+  const ownGrants = first < 0 ? grants : grants.slice(0, first)
+  const holder = { user, revision: Number(revision), ownGrants }
+  holders.set(grants, holder)
+  return holder
+}
+
+/** The app's own grants are subject to no role. */
+export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean =>
+  ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
+
+/**
+ * The holder's role for a list of a team. `groups` is the list's name after that of its collection.
+ * While a change of her role is under way, she has both roles, and may do what both allow.
+ */
+export function rolesFor(grants: readonly Grant[], groups: Uint8Array): readonly string[] {
+  const path = concatBytes(teamList, groups)
+  return labelOf(grantsOver(grants, path).findLast(({ label }) => label))?.split('/') ?? []
+}
+
+const labelOf = (grant: Grant | undefined): string | undefined =>
+  grant?.label && textOf(grant.label)

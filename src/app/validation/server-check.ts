@@ -1,0 +1,162 @@
+/** The check that a server makes of each write of a client (`README.md`). */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { documentOf, entryOfWrite } from '../../dynamo/core/document-log.ts'
+import { reasonLengthMax } from '../../dynamo/core/limits.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
+import type { CheckedWrite, Judge, Verdict } from '../../dynamo/core/write-check.ts'
+import { changeOf } from '../../store/peer/collections/write-effect.ts'
+import { endingOf } from '../../store/support/own-id.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { isHistory } from '../../store/support/history-names.ts'
+import type { Access } from '../model/access.ts'
+import type { CheckedRules } from '../model/rules.ts'
+import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
+import { warnOfInvalidEntry } from '../model/invalid-entries.ts'
+import { breachOf, judgedWrite, misfitOf, noveltyOf } from '../model/judge.ts'
+import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
+
+/** No deploy takes longer. A write that is still too new then is listed, and holds no other up. */
+const deployMsMax = 3_600_000
+const reportEveryMs = 60_000
+
+const rejected = (reason: string | undefined): Verdict | undefined =>
+  reason === undefined ? undefined : { status: 'rejected', reason }
+const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
+const behind = deferred("The server's model is older than the app's.")
+const roleChanges = deferred('Your role is being changed.')
+const mustRead = deferred('The server has yet to ask the other servers.')
+
+/**
+ * The rules of `defineTeams` have no check. `onError` gets what the app's functions throw, once a
+ * minute at most. It must not throw.
+ */
+export function judgeOf(
+  rules: CheckedRules,
+  onError: (error: unknown) => void = printFailedRule
+): Judge | undefined {
+  const { model } = rules
+  if (model === undefined) return undefined
+  let reportedMs = -Infinity
+  return write => {
+    let verdict: Verdict | undefined
+    try {
+      verdict = verdictOf(rules, model, write)
+    } catch (error) {
+      if (performance.now() - reportedMs > reportEveryMs) {
+        reportedMs = performance.now()
+        // The app's handler may write to the store, and this is the middle of a step.
+        queueMicrotask(() => onError(error))
+      }
+      verdict = rejected('The rule for this change has failed on the server.')
+    }
+    if (verdict === undefined) return undefined
+    if (holderOf(write.grants).revision > model.revision) return behind
+    return { ...verdict, reason: verdict.reason.slice(0, reasonLengthMax).toWellFormed() }
+  }
+}
+
+function verdictOf(
+  rules: CheckedRules,
+  model: CheckedModel,
+  checked: CheckedWrite
+): Verdict | undefined {
+  const { key, grants } = checked
+  const [list = key] = partsOf(key) ?? []
+  const holder = holderOf(grants)
+  const isOfApp = isGrantedByApp(holder, key)
+  // A grant covers all that continues its name with one of these, also keys that are no text.
+  const end = toMapKey(list).search(/[:/]|$/)
+  const name = textOf(list.subarray(0, end)) ?? ''
+  // A grant of the app's own may cover everything.
+  if (isHistory(name) || name.startsWith('@jobs')) return rejected('Only the server writes here.')
+  const collection = model.collections.get(name)
+  if (collection === undefined)
+    return isOfApp || name.startsWith('@')
+      ? undefined
+      : tooNew(checked, `The collection ${name} is not in the server's model.`)
+  const roles = isOfApp
+    ? []
+    : rolesOf(rules, collection, rolesFor(grants, list.subarray(end)), () => isOwn(key, holder))
+  if (roles === undefined)
+    return tooNew(checked, "The server's model does not let your role write here.")
+  return rejected(faultOfKey(collection, checked)) ?? verdictOnEntry(collection, checked, roles)
+}
+
+function tooNew({ ageMs }: CheckedWrite, reason: string): Verdict {
+  return { status: ageMs > deployMsMax ? 'rejected' : 'deferred', reason }
+}
+
+/** Under any other key, a value would take space, and no listing of the collection would have it. */
+function faultOfKey(
+  { name, options }: CheckedCollection,
+  { key, written }: CheckedWrite
+): string | undefined {
+  if (written.value === undefined || options === undefined) return undefined
+  if (partsOf(key)?.every(part => textOf(part) !== undefined) !== true)
+    return 'The id of the entry is empty, too long, or no text.'
+  return documentOf(key) && `The collection ${name} has entries, and no shared text.`
+}
+
+function verdictOnEntry(
+  collection: CheckedCollection,
+  checked: CheckedWrite,
+  roles: readonly (string | undefined)[]
+): Verdict | undefined {
+  const { key, grants, before, after } = checked
+  const limited = roles.flatMap(role => {
+    const limits = collection.limits.get(role)
+    return limits === undefined ? [] : [{ role, limits }]
+  })
+  // A changed page could pick a coordinator that has missed the entry, and add it anew.
+  if (limited.length > 0 && checked.mayLag) return mustRead
+  const write = judgedWrite({
+    ...changeOf(checked),
+    collection,
+    id: textOf(partsOf(key)?.[1] ?? key) ?? '',
+    peerId: checked.client,
+    setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)
+  })
+  const novelty = noveltyOf(write)
+  if (novelty !== undefined) return tooNew(checked, novelty)
+  const { user = '' } = holderOf(grants)
+  const misfit = misfitOf(write, () => warnOfInvalidEntry(collection, key))
+  if (misfit !== undefined) return rejected(misfit)
+  const breaches = limited.flatMap(
+    ({ role, limits }) => breachOf(write, limits, { user, role }) ?? []
+  )
+  // Her role is changing, and only one of the two allows this. Her next ticket says which she has.
+  return breaches.length > 0 && breaches.length < roles.length ? roleChanges : rejected(breaches[0])
+}
+
+/**
+ * The roles whose limits count. It is `undefined` if the grant to write comes from another model
+ * than this one, in which the role may have had limits that this one does not know.
+ */
+function rolesOf(
+  rules: CheckedRules,
+  { name, scope }: CheckedCollection,
+  inTeam: readonly string[],
+  isOwnEntry: () => boolean
+): readonly (string | undefined)[] | undefined {
+  const accesses =
+    scope === 'team'
+      ? inTeam.map(role => rules.roles.get(role)?.get(name))
+      : [rules[scope].get(name)]
+  const mayWrite = (access: Access | undefined): boolean =>
+    access === 'write' || (access === 'own' && isOwnEntry())
+  if (accesses.length === 0 || !accesses.every(mayWrite)) return undefined
+  return scope === 'team' ? inTeam : [undefined]
+}
+
+function isOwn(key: Uint8Array, { user }: Holder): boolean {
+  const id = entryOfWrite(key)
+  return (
+    id !== undefined && user !== undefined && toMapKey(id).endsWith(toMapKey(utf8(endingOf(user))))
+  )
+}
+
+function printFailedRule(error: unknown): void {
+  // oxlint-disable-next-line no-console -- The user learns only that her write was refused.
+  console.error('dynamesh: a function of the model has thrown, so a write was refused:', error)
+}

@@ -1,7 +1,0 @@
-/** Copies a value as a collection does. `structuredClone` refuses the proxies of Svelte and Vue. */
-import { json } from '../../store/collections/json-codec.ts'
-
-export function jsonCopy<Value>(value: Value): Value {
-  const codec = json<unknown>()
-  return codec.decode(codec.encode(value)) as Value
-}

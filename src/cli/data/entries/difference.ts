@@ -1,0 +1,29 @@
+/** How an entry changes, in one line: `euros: 800 -> 80`. */
+import { printable } from '../../../store/support/escape.ts'
+import { kindOf } from '../../../store/support/text.ts'
+
+const charactersMax = 100
+
+/** `undefined` stands for an entry that is not there. */
+export function differenceText(before: unknown, after: unknown): string {
+  if (before === undefined || after === undefined) return shortJson(before ?? after ?? null)
+  if (kindOf(before) !== 'an object' || kindOf(after) !== 'an object')
+    return `${shortJson(before)} -> ${shortJson(after)}`
+  const [one, other] = [fieldsOf(before), fieldsOf(after)]
+  return [...new Set([...one.keys(), ...other.keys()])]
+    .filter(name => jsonOf(one.get(name)) !== jsonOf(other.get(name)))
+    .map(name => `${printable(name)}: ${shortJson(one.get(name))} -> ${shortJson(other.get(name))}`)
+    .join(', ')
+}
+
+/** A codec may give a `BigInt` for a large number. */
+export const jsonOf = (value: unknown): string | undefined =>
+  JSON.stringify(value, (_name, part: unknown) => (typeof part === 'bigint' ? String(part) : part))
+
+const fieldsOf = (value: unknown): ReadonlyMap<string, unknown> =>
+  new Map(Object.entries(value as object))
+
+function shortJson(value: unknown): string {
+  const text = jsonOf(value) ?? '(none)'
+  return printable(text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text)
+}

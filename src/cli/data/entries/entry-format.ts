@@ -1,0 +1,184 @@
+/**
+ * Reads and edits an entry in a command, which has only gets and puts of bytes. The code that makes
+ * the bytes is that of a collection, so an edit merges with a user's like any other.
+ */
+import { hash, randomBytes } from 'node:crypto'
+import { decodeUtf8 } from '../../../store/support/escape.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type {
+  CodecCollectionOptions,
+  CollectionOptions,
+  DataTypeCollectionOptions
+} from '../../../store/api/collections.ts'
+import type { DataType } from '../../../store/api/data-types.ts'
+import type { SiblingInfo } from '../../../store/api/requests.ts'
+import { Actors } from '../../../store/crdt/actors.ts'
+import { emptyNode, isSameJson } from '../../../store/crdt/dot-store.ts'
+import {
+  codecFormat,
+  dataTypeFormat,
+  isEncrypted,
+  plain,
+  type Decoded,
+  type Format
+} from '../../../store/peer/collections/formats.ts'
+import { mustFit } from '../../../store/support/key-input.ts'
+import { isSameData } from '../../../store/support/same-data.ts'
+import { kindOf } from '../../../store/support/text.ts'
+
+export type Siblings = readonly SiblingInfo[]
+export type EntryName = readonly [list: string, id: string]
+
+let unused: Uint8Array = new Uint8Array()
+/** A call to the system for each entry would take a tenth of an import's time. */
+const random = {
+  bytes: (length: number): Uint8Array => {
+    if (unused.length < length) unused = randomBytes(Math.max(length, 4096))
+    const taken = unused.subarray(0, length)
+    unused = unused.subarray(length)
+    return taken
+  }
+}
+/** All commands count as one device, so that an entry retires their old actors. */
+const device = { peerId: 'command line', hasRefused: false }
+
+export class EntryFormat {
+  /** `undefined` for a collection with a codec. */
+  readonly type: DataType<unknown> | undefined
+  readonly #name: EntryName
+  readonly #format: Format<unknown>
+  readonly #check: CollectionOptions<unknown>['check']
+
+  /** Encryption binds an entry to its `cluster` and its name. */
+  constructor(options: CollectionOptions<unknown>, cluster: string, name: EntryName) {
+    const coding: unknown = options.of ?? options.codec
+    const inner =
+      options.of === undefined
+        ? codecFormat(options as CodecCollectionOptions<unknown>)
+        : dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
+    this.type = options.of && plain(options.of)
+    this.#name = name
+    this.#check = options.check
+    this.#format = isEncrypted(coding)
+      ? coding.wrap(inner, { peer: { cluster }, random }, name)
+      : inner
+  }
+
+  read(siblings: Siblings): Decoded<unknown> {
+    const decoded = this.#format.read(siblings)
+    if (!isTooDeep(decoded.value)) return decoded
+    const message = `The value is nested deeper than ${shownDepthMax} levels.`
+    return { ...decoded, value: undefined, error: new StoreError('ERR_VALUE_TOO_DEEP', message) }
+  }
+
+  /** The bytes that stand for all of the siblings. Throws if one cannot be read. */
+  merge(siblings: Siblings): Uint8Array | undefined {
+    return this.#format.merge(siblings)
+  }
+
+  /** A field of a record that `given` leaves out is as in `before`, or else has its default. */
+  completed(given: unknown, before: unknown): unknown {
+    return completed(this.type, given, before)
+  }
+
+  /**
+   * The bytes that replace `siblings`, or `undefined` if they have this value already. Only what
+   * differs counts as edited. Throws if a sibling cannot be read, or the value does not fit.
+   */
+  edit(siblings: Siblings, value: unknown): Uint8Array | undefined {
+    const before = this.read(siblings)
+    if (before.error !== undefined) throw before.error
+    const exists = before.value !== undefined
+    if (exists && this.#isSame(before.value, value)) return undefined
+    const writer = new Actors(device, random).writer(
+      this.#name,
+      Date.now(),
+      false,
+      this.type?.needsDots === true ? requestName(this.#name, siblings, value) : undefined
+    )
+    const bytes = this.#format.write(siblings, value, writer)
+    mustFit(bytes.length)
+    const [list, id] = this.#name
+    this.#check?.({ list, id, siblings, value: bytes, expiresAt: undefined })
+    // A set that is given in another order is the same set.
+    return exists && this.#isSame(before.value, this.read([siblingOf(bytes)]).value)
+      ? undefined
+      : bytes
+  }
+
+  /** True if a new entry could have this value. */
+  takes(value: unknown): boolean {
+    try {
+      this.edit([], this.completed(value, undefined))
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  #isSame(one: unknown, other: unknown): boolean {
+    return this.type === undefined ? isSameData(one, other) : isSameJson(one, other)
+  }
+}
+
+/** `JSON.parse` reads any depth, but `JSON.stringify` overflows the stack at a few thousand. */
+const shownDepthMax = 1000
+
+function isTooDeep(value: unknown): boolean {
+  const seen = new Set<unknown>()
+  const isNewPart = (part: unknown): part is object =>
+    typeof part === 'object' &&
+    part !== null &&
+    !ArrayBuffer.isView(part) &&
+    !seen.has(part) &&
+    seen.add(part).has(part)
+  let level = [value].filter(isNewPart)
+  for (let depth = 0; depth < shownDepthMax && level.length > 0; depth++)
+    level = level.flatMap((part): unknown[] => Object.values(part)).filter(isNewPart)
+  return level.length > 0
+}
+
+/** `undefined` for a key that no collection has. */
+export function entryNameOf(key: Uint8Array): EntryName | undefined {
+  const [list, id] = partsOf(key)?.map(decodeUtf8) ?? []
+  return list === undefined || id === undefined ? undefined : [list, id]
+}
+
+export const valuesOf = (siblings: Siblings): readonly Uint8Array[] =>
+  siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
+
+/** A value that is not stored yet. */
+export const siblingOf = (value: Uint8Array): SiblingInfo => ({
+  value,
+  text: undefined,
+  writer: undefined,
+  writerReplica: '',
+  wallTimeMs: 0,
+  hybridTime: 0,
+  expiresAt: undefined,
+  requestId: '',
+  dot: ''
+})
+
+/**
+ * A command is killed while its write is on the way, and is run again before that has arrived. Both
+ * raise a counter from 0 to 3. They are attempts of one request, so the merge shows 3 and not 6.
+ */
+function requestName(name: EntryName, siblings: Siblings, value: unknown): string {
+  return hash('sha256', JSON.stringify([name, siblings.map(({ dot }) => dot), value])).slice(0, 24)
+}
+
+function completed(type: DataType<unknown> | undefined, given: unknown, before: unknown): unknown {
+  if (type === undefined) return given
+  // Without a model, a counter, set or map that holds nothing is shown as null.
+  if (given === null && type.needsDots) return type.read(emptyNode)
+  if (type.typeOf === undefined || kindOf(given) !== 'an object') return given
+  const isRecord = type.fallbackOf !== undefined
+  const earlier = new Map(Object.entries(before ?? type.read(emptyNode) ?? {}))
+  const parts = Object.entries(given as object).map(([name, part]: [string, unknown]) => [
+    name,
+    isRecord && part === null ? null : completed(type.typeOf?.(name), part, earlier.get(name))
+  ])
+  return Object.fromEntries([...(isRecord ? earlier : []), ...parts]) as unknown
+}

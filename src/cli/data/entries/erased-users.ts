@@ -1,0 +1,87 @@
+/** What erasures have taken. An older backup or export still has it, and must not bring it back. */
+import { nameOf, userOf } from '../../../app/files/reference.ts'
+import { authorOf } from '../../../app/model/ids.ts'
+import {
+  erasedKey,
+  lockIn,
+  erasedKeyOfHash,
+  type Lock
+} from '../../../app/members/erasure-orders.ts'
+import type { GetOptions } from '../../../store/api/requests.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import { userOfKey } from '../../../store/support/user-name.ts'
+import type { Access } from '../../access/access.ts'
+import { partsOfList } from '../model/list-name.ts'
+import { currentKeys } from './current-items.ts'
+import { valuesOf } from './entry-format.ts'
+import { placeOf } from './selection.ts'
+
+const locksMax = 50_000
+
+export class ErasedUsers {
+  readonly #access: Access
+  readonly #options: GetOptions
+  /** By their keys. A user who is not erased has `undefined`. */
+  readonly #locks = new Map<string, Lock | undefined>()
+
+  constructor(access: Access, options: GetOptions) {
+    this.#access = access
+    this.#options = options
+  }
+
+  async has(user: string): Promise<boolean> {
+    return (await this.#read([erasedKey(user)])).size > 0
+  }
+
+  /** For each key, whether it is in a private collection of such a user, or her own entry. */
+  async had(keys: readonly Uint8Array[]): Promise<readonly boolean[]> {
+    const places = keys.map(key => {
+      const [list = '', id = ''] = placeOf(key)
+      const [collection, group] = partsOfList(list.split('/', 1)[0] ?? '')
+      const author = authorOf(id)
+      return {
+        collection,
+        ofGroup: group === undefined ? undefined : lockKeyOfGroup(group),
+        ofAuthor: author === undefined ? undefined : erasedKey(author)
+      }
+    })
+    const locks = await this.#read(places.flatMap(({ ofGroup, ofAuthor }) => [ofGroup, ofAuthor]))
+    return places.map(
+      ({ collection, ofGroup, ofAuthor }) =>
+        locks.get(ofGroup)?.private.includes(collection) === true ||
+        locks.get(ofAuthor)?.entries === true
+    )
+  }
+
+  /** Without `--entries`, her files have stayed with the entries that name them. */
+  async hadFile(path: string): Promise<boolean> {
+    const user = nameOf(userOf(path))
+    const key = user === undefined ? undefined : erasedKey(user)
+    return (await this.#read([key])).get(key)?.entries === true
+  }
+
+  async #read(
+    keys: readonly (string | undefined)[]
+  ): Promise<ReadonlyMap<string | undefined, Lock>> {
+    if (this.#locks.size > locksMax) this.#locks.clear()
+    const [found, unknown] = [new Map<string, Lock>(), [] as string[]]
+    const take = (key: string, lock: Lock | undefined): void => {
+      this.#locks.set(key, lock)
+      if (lock !== undefined) found.set(key, lock)
+    }
+    for (const key of new Set(keys.filter(each => each !== undefined)))
+      if (this.#locks.has(key)) take(key, this.#locks.get(key))
+      else unknown.push(key)
+    let index = 0
+    for await (const { siblings } of currentKeys(this.#access, unknown.map(utf8), this.#options))
+      take(unknown[index++] as string, lockIn(valuesOf(siblings)))
+    return found
+  }
+}
+
+/** The reverse of `userGroup`, which gives a long name its hash. */
+function lockKeyOfGroup(group: string): string | undefined {
+  if (/^=[\da-z]{19}$/.test(group)) return erasedKeyOfHash(group.slice(1))
+  const user = userOfKey(group)
+  return user === undefined ? undefined : erasedKey(user)
+}

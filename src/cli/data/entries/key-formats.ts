@@ -1,0 +1,45 @@
+/** The format of each key by a model, for the commands that go through many keys. */
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { documentOf } from '../../../dynamo/core/document-log.ts'
+import type { CollectionOptions } from '../../../store/api/collections.ts'
+import { readableValues } from '../../../store/peer/operations/readable-values.ts'
+import type { Model } from '../model/model.ts'
+import { EntryFormat, entryNameOf, valuesOf, type Siblings } from './entry-format.ts'
+
+const listsMax = 1024
+
+export class KeyFormats {
+  readonly cluster: string
+  readonly #model: Model | undefined
+  readonly #options = new RecentMap<string, CollectionOptions<unknown> | null>(listsMax)
+
+  constructor(model: Model | undefined, cluster: string) {
+    this.#model = model
+    this.cluster = cluster
+  }
+
+  optionsOf(list: string): CollectionOptions<unknown> | undefined {
+    if (this.#options.get(list) === undefined)
+      this.#options.set(list, this.#model?.optionsOf(list) ?? null)
+    return this.#options.get(list) ?? undefined
+  }
+
+  /** `undefined` for a key that the model does not declare. */
+  of(key: Uint8Array): EntryFormat | undefined {
+    const name = documentOf(key) === undefined ? entryNameOf(key) : undefined
+    const options = name && this.optionsOf(name[0])
+    return options && name && new EntryFormat(options, this.cluster, name)
+  }
+
+  /** The value for people to read, or `undefined` if there is none. */
+  shown(key: Uint8Array, siblings: Siblings, format = this.of(key)): unknown {
+    const read = format?.read(siblings)
+    if (read?.value !== undefined) return read.value
+    const values = readableValues(valuesOf(siblings)).map(({ kind, value }) =>
+      value instanceof Uint8Array
+        ? `(${value.length}${kind === 'encrypted' ? ' encrypted' : ''} bytes)`
+        : value
+    )
+    return values.length > 1 ? values : values[0]
+  }
+}

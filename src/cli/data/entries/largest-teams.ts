@@ -1,0 +1,48 @@
+/** The teams that take most space, by the counts that the servers of an app keep. */
+import { entryBytesOf, fileBytesOf, ledgerListName, merged } from '../../../app/quota/stored.ts'
+import type { Row } from '../../../app/quota/stored.ts'
+import { listOf } from '../../../app/model/ids.ts'
+import { aboutId, teamListName } from '../../../app/members/stored.ts'
+import { readableValues } from '../../../store/peer/operations/readable-values.ts'
+import { keyBytes } from '../../../store/support/key-input.ts'
+import { textOf, utf8 } from '../../../store/support/text.ts'
+import type { Access } from '../../access/access.ts'
+import { valuesOf } from './entry-format.ts'
+import { newestRowOf } from './team-rows.ts'
+
+export interface LargeTeam {
+  readonly id: string
+  readonly name: string
+  /** Of entries and files together. */
+  readonly bytes: number
+  readonly fileBytes: number
+}
+
+const prefix = 'team:'
+
+/** An app without the option `space` has none. */
+export async function largestTeams(
+  access: Access,
+  limit: number,
+  signal: AbortSignal
+): Promise<readonly LargeTeam[]> {
+  let largest: Omit<LargeTeam, 'name'>[] = []
+  const range = { from: utf8(prefix), to: utf8('team;'), signal }
+  for await (const { items } of access.range(utf8(ledgerListName), range)) {
+    const teams = items.map(({ item, siblings }) => {
+      const row = merged(
+        readableValues(valuesOf(siblings)).map(({ value }) => Object(value) as Row)
+      )
+      const [id, fileBytes] = [textOf(item)?.slice(prefix.length) ?? '', fileBytesOf(row)]
+      return { id, bytes: Math.max(entryBytesOf(row), 0) + fileBytes, fileBytes }
+    })
+    largest = [...largest, ...teams].toSorted((a, b) => b.bytes - a.bytes).slice(0, limit)
+  }
+  return Promise.all(
+    largest.map(async team => {
+      const about = keyBytes([listOf(teamListName, team.id), aboutId])
+      const { siblings } = await access.get(about, { signal })
+      return { ...team, name: newestRowOf(siblings)?.name ?? '' }
+    })
+  )
+}

@@ -1,0 +1,94 @@
+/** `dynamesh put` with a model: edits the fields of an entry that the given JSON names. */
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import { decodeUtf8, keyText, printableJson } from '../../../store/support/escape.ts'
+import { placeOf } from '../../../app/runtime/json-faults.ts'
+import type { Access } from '../../access/access.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Invocation } from '../../shell/invocation/command.ts'
+import type { Model } from '../model/model.ts'
+import { notDurable } from '../../shell/report/not-durable.ts'
+import { getOptions, putOptions } from '../requests/request-options.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { textIn } from '../../shell/terminal/text-file.ts'
+import { differenceText } from './difference.ts'
+import { EntryFormat, entryNameOf, type Siblings } from './entry-format.ts'
+import { parseJson } from './json-value.ts'
+import { adviceFor } from './team-names.ts'
+import { appKindOf } from './wrecking.ts'
+
+interface Putting {
+  readonly invocation: Invocation
+  readonly terminal: Terminal
+  readonly access: Access
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/** False if the model has nothing to say, so that the bytes are to be put as they are. */
+export async function putEntry(putting: Putting, model: Model): Promise<boolean> {
+  const { invocation, terminal, access, key, value } = putting
+  const name = entryNameOf(key)
+  // A key whose JSON has a mistake is a plain key, which no page reads.
+  if (name === undefined && invocation.has('model') && decodeUtf8(key)?.startsWith('[') === true)
+    throw usageError(
+      `The key of an entry is JSON like '["tasks","milk"]', with two backslashes for each one. Nothing was written.`
+    )
+  // A script may copy the stored bytes that `dynamesh get` has given it.
+  if (name === undefined || appKindOf(value) === 'entry') return false
+  const options = invocation.has('model') ? model.mustHave(name[0]) : model.optionsOf(name[0])
+  if (options === undefined) return false
+  const mode = ['add-sibling', 'context', 'context-file'].find(flag => invocation.has(flag))
+  if (mode !== undefined)
+    throw usageError(`An edit is made to the entry as it is now, so --${mode} needs --raw.`)
+  const given = jsonIn(value)
+  // A client may write an entry, and not read teams.
+  const advice = await adviceFor(access, name[0]).catch(() => undefined)
+  if (advice !== undefined) throw usageError(`${advice} A key has two. Nothing was written.`)
+  const format = new EntryFormat(options, (await access.status()).cluster, name)
+  const read = await access.get(key, getOptions(invocation, terminal))
+  const siblings = readableOf(putting, format, read.siblings)
+  const before = format.read(siblings).value
+  const after = format.completed(given, before)
+  const bytes =
+    format.edit(siblings, after) ??
+    (siblings.length < read.siblings.length ? format.merge(siblings) : undefined)
+  const expiresAt = keptExpiryMs(siblings) || undefined
+  const result =
+    bytes &&
+    (await access.put(key, read.context, bytes, { ...putOptions(invocation, terminal), expiresAt }))
+  if (invocation.switch('json')) {
+    const written = result && { ...result, context: toBase64Url(result.context) }
+    const report = { key: keyText(key), changed: bytes !== undefined, before, value: after }
+    await terminal.print(printableJson({ ...report, ...written }, 2))
+  } else if (result === undefined) terminal.note(`${keyText(key)} has this value already`)
+  else {
+    const done = before === undefined ? 'added' : 'edited'
+    terminal.note(`${done} ${keyText(key)}: ${differenceText(before, after)}`)
+    if (!result.durable) terminal.note(notDurable)
+  }
+  return true
+}
+
+function jsonIn(bytes: Uint8Array): unknown {
+  const { text } = textIn(bytes, 'The value', 'ERR_USAGE')
+  const parsed = parseJson(text)
+  if ('value' in parsed) return parsed.value
+  throw usageError(
+    `The value of an entry is JSON, but at ${placeOf(text, parsed.offset)}: ${parsed.why}. Nothing was written.`
+  )
+}
+
+/** With --resolve, the edit also replaces what the app cannot read. That mends a wrecked entry. */
+function readableOf({ invocation, key }: Putting, format: EntryFormat, all: Siblings): Siblings {
+  const { error } = format.read(all)
+  if (error === undefined) return all
+  if (invocation.switch('resolve'))
+    return all.filter(sibling => format.read([sibling]).error === undefined)
+  throw new StoreError(
+    'ERR_CONFLICT',
+    `${keyText(key)} has a value that the model cannot read: ${error.message} Nothing was written. Look at it with \`dynamesh get\`, and replace it with --resolve.`,
+    { cause: error }
+  )
+}

@@ -1,0 +1,158 @@
+/** Which data `undo`, `export` and `import` are about. */
+import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
+import { documentOf } from '../../../dynamo/core/document-log.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { decodeUtf8 } from '../../../store/support/escape.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { Access } from '../../access/access.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Flags, Invocation } from '../../shell/invocation/command.ts'
+import { listOfParts, partsOfList } from '../model/list-name.ts'
+import type { Model } from '../model/model.ts'
+
+export const selectionFlags: Flags = {
+  list: {
+    kind: 'text',
+    value: 'LIST',
+    help: 'One list without its groups, such as tasks:firm for the team firm.'
+  },
+  collection: { kind: 'text', value: 'NAME', help: 'A collection with all its groups.' },
+  team: { kind: 'text', value: 'ID', help: "A team's data, or with --collection that part of it." },
+  user: { kind: 'text', value: 'NAME', help: "A user's private data, or that part of it." },
+  'own-entries': {
+    kind: 'switch',
+    help: 'With --user: also her own entries in teams and public collections. All lists are read.'
+  }
+}
+
+export interface Selection {
+  /** For messages, like `the list tasks`. */
+  readonly text: string
+  /** Where an import puts the records that name no list. */
+  readonly list: string | undefined
+  /** Only if all of a team is meant. */
+  readonly team?: string | undefined
+  /** True if the list may have such data. */
+  readonly has: (list: string) => boolean
+  /** Only where a list may have other data too. */
+  readonly hasEntry?: ((list: string, id: string) => boolean) | undefined
+}
+
+/** `undefined` if no flag selects anything. */
+export function selectionOf(
+  invocation: Invocation,
+  model: Model | undefined
+): Selection | undefined {
+  const names = ['list', 'collection', 'team', 'user']
+  const [list, collection, team, user] = names.map(name => invocation.text(name))
+  if ([list, collection, team, user].includes(''))
+    throw usageError('A name is empty. Is a variable not set?')
+  const [one, other] = names.filter(
+    name => invocation.has(name) && (name !== 'collection' || list !== undefined)
+  )
+  if (other !== undefined)
+    throw usageError(`--${one} and --${other} both say which data is meant; give one of them.`)
+  const withOwn = invocation.switch('own-entries')
+  if (withOwn && user === undefined) throw usageError('--own-entries needs --user NAME.')
+  if (list !== undefined) return { text: `the list ${list}`, list, has: name => name === list }
+  if (team !== undefined) return ofTeam(team, collection, model)
+  if (user !== undefined) return ofUser(user, collection, model, withOwn)
+  if (collection === undefined) return undefined
+  return {
+    text: `the collection ${collection}`,
+    list: collection,
+    has: name => isUnder(collection, name)
+  }
+}
+
+/** As with a grant, `board:4` covers `board:4:7` and `board:4/notes`, and not `board:42`. */
+const isUnder = (group: string, list: string): boolean =>
+  list.startsWith(group) && /^([:/]|$)/.test(list.slice(group.length, group.length + 1))
+
+/** The library's own lists begin with `@`. */
+function inGroup(group: string, collections: readonly string[] | 'all'): Selection['has'] {
+  return list => {
+    const [name] = partsOfList(list)
+    const isMeant = collections === 'all' ? !name.startsWith('@') : collections.includes(name)
+    return isMeant && isUnder(listOfParts([name, group]), list)
+  }
+}
+
+function ofTeam(team: string, collection: string | undefined, model: Model | undefined): Selection {
+  // The team 42 and the user 42 have groups of one name. An id that a page has made is unlike any.
+  const collections =
+    collection === undefined
+      ? (model?.teamCollections ?? (isChosenId(team) ? noRules('team') : 'all'))
+      : [collection]
+  return {
+    text: `the team ${team}`,
+    list: collection && listOfParts([collection, team]),
+    team: collection === undefined ? team : undefined,
+    has: inGroup(team, collections)
+  }
+}
+
+function ofUser(
+  user: string,
+  collection: string | undefined,
+  model: Model | undefined,
+  withOwn: boolean
+): Selection {
+  const group = userGroup(user)
+  const isPrivate = inGroup(
+    group,
+    collection === undefined ? (model?.privateCollections ?? noRules('user')) : [collection]
+  )
+  const isShared = (list: string): boolean =>
+    collection === undefined ? !list.startsWith('@') : isUnder(collection, list)
+  return {
+    text: `the user ${user}`,
+    list: collection && listOfParts([collection, group]),
+    has: withOwn ? isShared : isPrivate,
+    hasEntry: (list, id) => isPrivate(list) || authorOf(id) === user
+  }
+}
+
+function noRules(flag: string): never {
+  throw usageError(
+    `--${flag} needs to know which collections are meant. Give a --model that exports the rules of defineTeams, or name one with --collection.`
+  )
+}
+
+/**
+ * The log of a shared document goes with the document's key. That may be a plain key like
+ * `notes:7/readme`, which a grant for the list `notes:7` covers too.
+ */
+export function isSelected({ has, hasEntry }: Selection, key: Uint8Array): boolean {
+  const [list, id = ''] = placeOf(key)
+  return list !== undefined && has(list) && hasEntry?.(list, id) !== false
+}
+
+/** The list and the id of a key, or of the document that it is an edit of. */
+export function placeOf(key: Uint8Array): readonly (string | undefined)[] {
+  const owner = documentOf(key) ?? key
+  return partsOf(owner)?.map(decodeUtf8) ?? decodeUtf8(owner)?.split('/', 1) ?? []
+}
+
+/** A key that stands for the items of a list. */
+export const someKeyOf = (list: string): Uint8Array => itemKey(utf8(list), Uint8Array.of(0))
+
+/** The selected lists that the cluster has now, with the logs of their documents. */
+export async function* selectedLists(
+  access: Access,
+  selection: Pick<Selection, 'has'>,
+  signal: AbortSignal
+): AsyncIterable<string> {
+  let after: string | undefined
+  do {
+    const { names, next, isWhole } = await access.lists(after, signal)
+    if (!isWhole) throw ownersAwayError()
+    yield* names.filter(name => selection.has(placeOf(someKeyOf(name))[0] ?? ''))
+    after = next
+  } while (after !== undefined)
+}
+
+/** A peer's own copies may be old, or only a part. */
+export const ownersAwayError = (): StoreError =>
+  new StoreError('ERR_NOT_KNOWN_YET', 'The owners of some of this data do not answer.')

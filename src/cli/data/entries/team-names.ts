@@ -1,0 +1,41 @@
+/** Catches the two ways to mistype a team, each of which names a list that no page reads. */
+import { isTeamId, listOf } from '../../../app/model/ids.ts'
+import { aboutId, teamListName } from '../../../app/members/stored.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { keyBytes } from '../../../store/support/key-input.ts'
+import type { Access } from '../../access/access.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Invocation } from '../../shell/invocation/command.ts'
+import { newestRowOf } from './team-rows.ts'
+
+export async function teamExists(access: Access, team: string): Promise<boolean> {
+  if (!isTeamId(team)) return false
+  const { siblings } = await access.get(keyBytes([listOf(teamListName, team), aboutId]), {})
+  return newestRowOf(siblings)?.name !== undefined
+}
+
+/** What to say if `list` has the id of a team whose colon is not escaped. */
+export async function adviceFor(access: Access, list: string): Promise<string | undefined> {
+  const [, name = '', team = '', rest = ''] = /^([^:]+):(\w+:\w+)(.*)$/s.exec(list) ?? []
+  return (await teamExists(access, team))
+    ? `In the name of a list, the colon of a team's id has a backslash: '${listOf(name, team)}${rest}'.`
+    : undefined
+}
+
+/** Throws unless `--team` and `--list` name what pages read. `wayOut` is for an unknown team. */
+export async function mustNameTeamRightly(
+  access: Access,
+  invocation: Invocation,
+  wayOut = ''
+): Promise<void> {
+  const [team, advice] = [
+    invocation.text('team'),
+    await adviceFor(access, invocation.text('list') ?? '')
+  ]
+  if (advice !== undefined) throw usageError(advice)
+  if (team === undefined || (await teamExists(access, team))) return
+  throw new StoreError(
+    'ERR_NOT_FOUND',
+    `No team has the id ${team}. Give its id, and not its name: dynamesh browse shows both. ${wayOut}`.trim()
+  )
+}

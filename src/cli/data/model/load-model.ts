@@ -1,0 +1,103 @@
+/** `--model FILE`: runs the module that has an app's model. */
+import { access } from 'node:fs/promises'
+import modules, { type ResolveHookSync } from 'node:module'
+import { pathToFileURL } from 'node:url'
+import type { CheckedRules } from '../../../app/model/rules.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Flags, Invocation } from '../../shell/invocation/command.ts'
+import { namedPath, reason } from '../../shell/terminal/named-file.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { declaredBy, listedIn, modelsIn } from './declarations.ts'
+import { Model } from './model.ts'
+
+export const modelFlags: Flags = {
+  model: {
+    kind: 'text',
+    value: 'FILE',
+    help: "The module that exports the app's model, such as model.ts. It is run. Default: the variable DYNAMESH_MODEL."
+  }
+}
+
+/** `undefined` if no model is named. Throws `ERR_CONFIG`. */
+export async function modelOf(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<Model | undefined> {
+  const file = invocation.text('model') ?? (terminal.environment['DYNAMESH_MODEL'] || undefined)
+  if (file === undefined) return undefined
+  const exports = await exportsOf(namedPath(terminal, file), file)
+  const rules = onlyModelIn(exports, file)
+  if (rules !== undefined) {
+    // A model has no keys, so the module may add its encrypted collections.
+    const withKeys = listedIn(exports).filter(
+      ({ parts: [name = ''] }) => rules.model?.collections.get(name)?.encrypted !== undefined
+    )
+    return new Model(file, [...declaredBy(rules), ...withKeys], rules)
+  }
+  const { openedIn, rulesIn } = await import('./earlier-releases/earlier-models.ts')
+  const declarations = [...listedIn(exports), ...openedIn(exports)]
+  if (declarations.length > 0) return new Model(file, declarations, rulesIn(exports))
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} opens no collection. It should export a model, like: export const model = defineModel({ collections, roles }).`
+  )
+}
+
+/** The model that a server checks writes by. Throws `ERR_CONFIG`. */
+export async function serversModelIn(terminal: Terminal, file: string): Promise<CheckedRules> {
+  const rules = onlyModelIn(await exportsOf(namedPath(terminal, file), file), file)
+  if (rules !== undefined) return rules
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} exports no result of defineModel. Only such a model has rules that a server can check.`
+  )
+}
+
+function onlyModelIn(exports: object, file: string): CheckedRules | undefined {
+  const [first, second] = modelsIn(exports)
+  if (second === undefined) return first
+  throw new StoreError('ERR_CONFIG', `${file} exports several models. Name a module that has one.`)
+}
+
+async function exportsOf(path: string, file: string): Promise<object> {
+  // Node.js has these hooks from 22.15 on. Without them, the app's imports are resolved as they are.
+  const hooks = (modules as Partial<typeof modules>).registerHooks?.({ resolve })
+  try {
+    await access(path)
+    return (await import(pathToFileURL(path).href)) as object
+  } catch (cause) {
+    const advice =
+      Reflect.get(Object(cause), 'code') === 'ERR_UNKNOWN_FILE_EXTENSION'
+        ? ' Node.js runs .js and .mjs, and from 22.18 on .ts.'
+        : ''
+    throw new StoreError(
+      'ERR_CONFIG',
+      `The model ${file} cannot be loaded: ${reason(cause).replace(/\.$/, '')}.${advice}`,
+      { cause }
+    )
+  } finally {
+    hooks?.deregister()
+  }
+}
+
+/**
+ * The model gets this program's copy of dynamesh, so that its types fit the code that merges them,
+ * and it needs no `node_modules` on a server. An app with a bundler may import `./task` or
+ * `./task.js` for the file `task.ts`.
+ */
+const resolve: ResolveHookSync = (specifier, context, next) => {
+  if (/^dynamesh(\/|$)/.test(specifier))
+    return next(specifier, { ...context, parentURL: import.meta.url })
+  try {
+    return next(specifier, context)
+  } catch (error) {
+    const stem = specifier.replace(/\.js$/, '')
+    for (const ending of specifier.startsWith('.') ? ['.ts', '.js', '/index.ts', '/index.js'] : [])
+      try {
+        return next(stem + ending, context)
+      } catch {
+        // The first error names what the app has written.
+      }
+    throw error
+  }
+}

@@ -1,0 +1,99 @@
+/** An app's model: which type the entries of each list have. */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { isHistory } from '../../../store/support/history-names.ts'
+import type { CheckedRules } from '../../../app/model/rules.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Collection, CollectionOptions } from '../../../store/api/collections.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { anyText, type Declaration } from './declarations.ts'
+import { listOfParts, partsOfList } from './list-name.ts'
+
+export class Model {
+  /** Both are `undefined` unless the module exports a model, or the rules of `defineTeams`. */
+  readonly teamCollections: readonly string[] | undefined
+  readonly privateCollections: readonly string[] | undefined
+  readonly #defined: CheckedRules['model']
+  readonly #file: string
+  readonly #declarations: readonly Declaration[]
+
+  constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
+    // An undo must not take back the lines that tell of a mistake.
+    this.teamCollections = rules && [...rules.teamCollections].filter(name => !isHistory(name))
+    this.privateCollections = rules && [...rules.private.keys()].filter(name => !isHistory(name))
+    this.#defined = rules?.model
+    this.#file = file
+    this.#declarations = declarations
+  }
+
+  /** True for a result of `defineModel`. */
+  get isDefined(): boolean {
+    return this.#defined !== undefined
+  }
+
+  /** What to say if `list` is the bare name of a collection whose entries are all in groups. */
+  groupAdviceFor(list: string): string | undefined {
+    const scope = this.#defined?.collections.get(list)?.scope ?? 'public'
+    if (scope === 'public') return undefined
+    const [owner, flag] = scope === 'team' ? ['team', '--team ID'] : ['user', '--user NAME']
+    return `each ${owner} has its own list of ${list}; name one with ${flag} --collection ${list}`
+  }
+
+  schemaOf(list: string): StandardSchemaV1 | undefined {
+    const { schema } = Object(this.optionsOf(list)) as { readonly schema?: StandardSchemaV1 }
+    return schema ?? this.#defined?.collections.get(partsOfList(list)[0])?.schema
+  }
+
+  /** The lists that it declares, such as `tasks` and `records:*:*`. */
+  get patterns(): readonly string[] {
+    const patterns = this.#declarations.map(({ parts }) => parts.join(':').replaceAll(anyText, '*'))
+    return [...new Set(patterns)].toSorted()
+  }
+
+  /**
+   * `undefined` for a list that the model does not declare. A group has the type of its collection,
+   * unless a declaration names it more closely: of `records:*` and `records:*:*`, the second one
+   * counts for `records:7:12`. Of two that are equally close, the higher `version` counts.
+   */
+  optionsOf(list: string): CollectionOptions<unknown> | undefined {
+    const parts = partsOfList(list)
+    // No collection makes a name like `a:b\c`.
+    if (listOfParts(parts) !== list) return undefined
+    const [closest] = this.#declarations
+      .filter(declaration => covers(declaration.parts, parts))
+      .toSorted(
+        (a, b) =>
+          b.parts.length - a.parts.length ||
+          openParts(a) - openParts(b) ||
+          (b.options.version ?? 1) - (a.options.version ?? 1)
+      )
+    return closest?.options
+  }
+
+  /** Throws `ERR_USAGE` for a list that the model does not declare. */
+  mustHave(list: string): CollectionOptions<unknown> {
+    const options = this.optionsOf(list)
+    if (options !== undefined) return options
+    throw new StoreError(
+      'ERR_USAGE',
+      `${this.#file} has no collection for the list ${JSON.stringify(list)}. It has: ${this.patterns.join(', ')}.`
+    )
+  }
+
+  /** The list as the app opens it. Throws like {@link mustHave}. */
+  open(peer: Pick<Peer, 'collection'>, list: string): Collection<unknown> {
+    const [name, ...groups] = partsOfList(list)
+    const whole: Collection<unknown> = peer.collection(name, this.mustHave(list))
+    return groups.reduce((outer, group) => outer.in(group), whole)
+  }
+}
+
+const openParts = ({ parts }: Declaration): number =>
+  parts.filter(part => part.includes(anyText)).length
+
+function covers(declared: readonly string[], parts: readonly string[]): boolean {
+  return declared.every((pattern, index) => {
+    const [part, [start = '', ...rest]] = [parts[index], pattern.split(anyText)]
+    if (part === undefined || rest.length === 0) return part === pattern
+    return part.startsWith(start) && part.slice(start.length).endsWith(rest.at(-1) ?? '')
+  })
+}

@@ -1,0 +1,145 @@
+/** Flags of reads and writes as options of a peer, and the key argument as bytes. */
+import { concatBytes, fromBase64Url, fromHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { contextTokenBytesMax } from '../../../dynamo/core/limits.ts'
+import { bareToken } from '../../../dynamo/core/text/pasted-text.ts'
+import type { GetOptions, PutOptions } from '../../../store/api/requests.ts'
+import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Flags, Invocation } from '../../shell/invocation/command.ts'
+import { readTextFile } from '../../shell/terminal/text-file.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+
+/** Longest file of a context: its base64url text in UTF-16, and white space around it. */
+const contextTextBytesMax: number = 4 * contextTokenBytesMax
+
+const encoder = new TextEncoder()
+
+/** The flag of commands that take keys. */
+export const keyFlags: Flags = {
+  'key-hex': {
+    kind: 'switch',
+    help: 'Deprecated: write hex:00ff instead. Keys are given in hexadecimal digits.'
+  }
+}
+
+/** The bytes of the argument KEY. */
+export function keyArgument(invocation: Invocation): Uint8Array {
+  return givenKey(invocation, invocation.argument('KEY') ?? '', 'KEY')
+}
+
+/**
+ * The bytes of the argument LIST. It may also be typed as `dynamesh top` prints it, `["list",""]`.
+ */
+export function listArgument(invocation: Invocation): Uint8Array {
+  const typed = typedKey(invocation.argument('LIST') ?? '', 'LIST', true)
+  const [list = typed, item] = partsOf(concatBytes(typed, Uint8Array.of(0))) ?? []
+  if (item !== undefined && item.length > 1)
+    throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')
+  return list
+}
+
+/** The bytes of a key in an argument or a flag: see {@link typedKey}, unless --key-hex is given. */
+export function givenKey(
+  invocation: Invocation,
+  text: string,
+  what: string,
+  isPrefix = false
+): Uint8Array {
+  if (!invocation.has('key-hex') || !invocation.switch('key-hex'))
+    return typedKey(text, what, isPrefix)
+  const bytes = fromHex(text)
+  if (bytes === undefined)
+    throw usageError(
+      `${what} '${text}' is not hexadecimal: --key-hex takes an even number of the digits 0-9 and a-f.`
+    )
+  return bytes
+}
+
+/**
+ * The bytes of a key that was typed as `keyText` prints it. `["list",""]` stands for a list's key
+ * prefix, and only as a prefix. Text that merely begins like one of those forms, as `[draft]` does,
+ * is the key itself.
+ */
+export function typedKey(text: string, what: string, isPrefix = false): Uint8Array {
+  const typed = typedBytes(text, what, 'write it as hex: and hexadecimal digits')
+  if (text.startsWith('hex:')) return fromHex(text.slice('hex:'.length)) ?? typed
+  if (!/^["[]/.test(text)) return typed
+  const parsed = parseJson(text)
+  if (typeof parsed === 'string' && parsed.isWellFormed()) return encoder.encode(parsed)
+  const [list, item, ...rest] = Array.isArray(parsed) ? (parsed as readonly unknown[]) : []
+  const isItem =
+    typeof list === 'string' &&
+    typeof item === 'string' &&
+    rest.length === 0 &&
+    list !== '' &&
+    (item !== '' || isPrefix)
+  return isItem ? itemKey(encoder.encode(list), encoder.encode(item)) : typed
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The bytes of a text as it was typed. Node.js decodes invalid UTF-8 in arguments to replacement
+ * characters, so different inputs would collide.
+ */
+export function typedBytes(text: string, what: string, advice: string): Uint8Array {
+  if (!/[\uFFFD\p{Cs}]/u.test(text)) return encoder.encode(text)
+  throw usageError(
+    `${what} has characters that cannot be told apart from bytes that are not UTF-8; ${advice}.`
+  )
+}
+
+export function getOptions(invocation: Invocation, terminal: Terminal): GetOptions {
+  const r = invocation.number('r')
+  return { ...requestOptions(invocation, terminal), ...(r === undefined ? {} : { r }) }
+}
+
+export function putOptions(invocation: Invocation, terminal: Terminal): PutOptions {
+  const w = invocation.number('w')
+  const requestId = invocation.text('request-id')
+  return {
+    ...requestOptions(invocation, terminal),
+    ...(w === undefined ? {} : { w }),
+    ...(requestId === undefined ? {} : { requestId })
+  }
+}
+
+function requestOptions(invocation: Invocation, terminal: Terminal): GetOptions {
+  const timeoutMs = invocation.number('timeout')
+  return {
+    signal: terminal.interrupted,
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+    ...(invocation.switch('strict') ? { sloppy: false } : {})
+  }
+}
+
+/** The context given by --context or --context-file, or `undefined` when neither is. */
+export async function givenContext(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<Uint8Array | undefined> {
+  const text = invocation.text('context')
+  const file = invocation.text('context-file')
+  if (text !== undefined && file !== undefined)
+    throw usageError('--context and --context-file say the same thing; give one of them.')
+  if (text !== undefined) return parseContext(text, '--context')
+  if (file === undefined) return undefined
+  const saved = await readTextFile(terminal, file, contextTextBytesMax, 'ERR_CONTEXT_MALFORMED')
+  return parseContext(bareToken(saved.text), `The context in ${file}`)
+}
+
+function parseContext(text: string, where: string): Uint8Array {
+  const bytes = fromBase64Url(text)
+  if (bytes !== undefined && bytes.length > 0) return bytes
+  throw new StoreError(
+    'ERR_CONTEXT_MALFORMED',
+    `${where} is not a context: it takes the base64url text that \`dynamesh get --json\` prints as "context". Nothing was written.`
+  )
+}

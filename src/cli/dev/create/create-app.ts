@@ -1,0 +1,59 @@
+/**
+ * Copies `web/starter/` into a folder. Files that tools would take for this package's own end in
+ * `.template` there, and the starter calls itself `my-app`.
+ */
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { basename, dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import { reason } from '../../shell/terminal/named-file.ts'
+import { packedCopy } from './packed-copy.ts'
+
+const packageFolder = fileURLToPath(new URL('../../../../', import.meta.url))
+const starterFolder = join(packageFolder, 'web', 'starter')
+
+/** Returns the name of the app, which is also that of its cluster. */
+export async function createApp(folder: string, signal: AbortSignal): Promise<string> {
+  await mustBeEmpty(folder)
+  const name = appName(basename(folder))
+  // Packing is the step that may fail, so it comes before anything is written.
+  const files = new Map<string, string | Uint8Array>(await starterFiles(name))
+  files.set(join('vendor', 'dynamesh.tgz'), await packedCopy(packageFolder, signal))
+  for (const [path, content] of files) {
+    await mkdir(dirname(join(folder, path)), { recursive: true })
+    await writeFile(join(folder, path), content, { flag: 'wx' })
+  }
+  return name
+}
+
+/** A name that npm takes for a package, and that needs no quoting in code or HTML. */
+export function appName(folderName: string): string {
+  const words = folderName.toLowerCase().match(/[a-z\d]+/g) ?? ['app']
+  return words.join('-').slice(0, 40)
+}
+
+async function mustBeEmpty(folder: string): Promise<void> {
+  const names = await readdir(folder).catch((cause: unknown) => {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
+    throw new StoreError('ERR_IO', `${folder} cannot be used: ${reason(cause)}.`, { cause })
+  })
+  // A fresh `git init`, or a look with the Finder, leaves nothing to overwrite.
+  const found = names.find(name => name !== '.git' && name !== '.DS_Store')
+  if (found !== undefined)
+    throw usageError(`${folder} is not empty: it has ${found}. Name a new folder, or an empty one.`)
+}
+
+async function starterFiles(name: string): Promise<readonly (readonly [string, string])[]> {
+  const entries = await readdir(starterFolder, { recursive: true, withFileTypes: true })
+  const paths = entries
+    .filter(entry => entry.isFile())
+    .map(entry => relative(starterFolder, join(entry.parentPath, entry.name)))
+    .filter(path => path !== 'tsconfig.json')
+  return Promise.all(
+    paths.map(async path => {
+      const text = await readFile(join(starterFolder, path), 'utf8')
+      return [path.replace(/\.template$/, ''), text.replaceAll('my-app', name)] as const
+    })
+  )
+}

@@ -1,0 +1,230 @@
+/**
+ * One server of the demo as a process of its own: started, watched, started again when it dies,
+ * stopped. It stops by itself when the demo dies, because it notices that the channel to its parent
+ * is closed.
+ */
+import { fork, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import process from 'node:process'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
+import { secretVariable } from '../../access/secrets.ts'
+import { stopMessage, type ParentMessage } from '../../shell/terminal/terminal.ts'
+import { inspectorVariable } from './edge-inspector.ts'
+import { choosePorts, demoHost, type EdgePlan } from './layout.ts'
+
+/** How often the user is told of a peer that is still starting. */
+const reminderMs = 30_000
+/** Longest wait for a clean end before it is forced. */
+const stopWaitMs = 10_000
+/**
+ * Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than
+ * `last`.
+ */
+const restartWaitMs = { first: 500, last: 30_000 } as const
+/** Attempts with new ports when a peer finds its port taken at startup. */
+const portAttempts = 3
+
+type ReadyMessage = Extract<ParentMessage, { type: 'ready' }>
+
+/** What the demo gives to its peers. */
+export interface EdgeSurroundings {
+  readonly cluster: string
+  /** Passed on in the environment, where other users of this machine cannot read it. */
+  readonly secret: string
+  /** Addresses that `plan` should join by at the moment. */
+  readonly joinOf: (plan: EdgePlan) => readonly string[]
+  /** URL of the demo's relay, if it has one. */
+  readonly relay?: () => string | undefined
+  /** Prints a line for the user. */
+  readonly note: (text: string) => void
+  /** The peer is running, for the first time or again. */
+  readonly ready: (plan: EdgePlan) => Promise<void>
+}
+
+export class EdgeProcess {
+  readonly plan: EdgePlan
+  addresses: readonly string[] = []
+  readonly #surroundings: EdgeSurroundings
+  #child: ChildProcess | undefined
+  #restart: NodeJS.Timeout | undefined
+  #deaths = 0
+  #readyAtMs = 0
+  #isStopping = false
+
+  constructor(plan: EdgePlan, surroundings: EdgeSurroundings) {
+    this.plan = plan
+    this.#surroundings = surroundings
+  }
+
+  /** Process id while it runs. */
+  get pid(): number | undefined {
+    return this.#child?.pid
+  }
+
+  /** Starts the peer; resolves when it serves, rejects with its own error when it cannot. */
+  async start(): Promise<void> {
+    await this.#launchWhereFree()
+    await this.#surroundings.ready(this.plan)
+  }
+
+  async #launchWhereFree(): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#launch()
+      } catch (error) {
+        const isPortTaken = error instanceof StoreError && error.code === 'ERR_LISTEN'
+        if (!isPortTaken || attempt >= portAttempts || this.#isStopping) throw error
+        await choosePorts(this.plan)
+      }
+    }
+  }
+
+  /** Asks the process to end, waits, and ends it by force if it does not. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    clearTimeout(this.#restart)
+    const child = this.#child
+    if (child === undefined) return
+    const exited = once(child, 'exit')
+    if (child.connected) child.send(stopMessage, () => {})
+    else child.kill('SIGTERM')
+    const force = setTimeout(() => child.kill('SIGKILL'), stopWaitMs)
+    await exited
+    clearTimeout(force)
+  }
+
+  /** Ends the process at once. */
+  kill(): void {
+    this.#isStopping = true
+    clearTimeout(this.#restart)
+    this.#child?.kill('SIGKILL')
+  }
+
+  async #launch(): Promise<void> {
+    if (this.#isStopping)
+      throw new StoreError('ERR_ABORTED', `${this.plan.name} was stopped before it had started.`)
+    const env = {
+      ...process.env,
+      [secretVariable]: this.#surroundings.secret,
+      [inspectorVariable]: `${this.plan.data}.coordinators.json`
+    }
+    const child = fork(programFile(), this.#words(), {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      env
+    })
+    this.#child = child
+    this.#relayNotes(child)
+    child.once('exit', () => {
+      if (this.#child === child) this.#child = undefined
+    })
+    const ready = await firstMessage(child, this.plan.name, this.#surroundings.note)
+    this.plan.peerId = ready.peerId
+    this.addresses = ready.addresses
+    this.#readyAtMs = Date.now()
+    child.once('exit', (code, signal) => this.#died(signal ?? `exit code ${code}`))
+  }
+
+  #words(): string[] {
+    const { data, port, webSocketPort } = this.plan
+    const join = this.#surroundings.joinOf(this.plan).flatMap(address => ['--join', address])
+    const ports = ['--host', demoHost, '--port', String(port), '--ws-port', String(webSocketPort)]
+    const relay = this.#surroundings.relay?.()
+    return [
+      'start',
+      '--quiet',
+      '--data',
+      data,
+      '--cluster',
+      this.#surroundings.cluster,
+      ...ports,
+      ...join,
+      ...(relay === undefined ? [] : ['--relay', relay])
+    ]
+  }
+
+  #relayNotes(child: ChildProcess): void {
+    if (child.stderr === null) return
+    createInterface({ input: child.stderr, crlfDelay: Number.POSITIVE_INFINITY }).on('line', line =>
+      this.#surroundings.note(`${this.plan.name}: ${line}`)
+    )
+  }
+
+  #died(how: string): void {
+    if (this.#isStopping) return
+    if (Date.now() - this.#readyAtMs > restartWaitMs.last) this.#deaths = 0
+    const waitMs = Math.min(restartWaitMs.last, restartWaitMs.first * 2 ** this.#deaths++)
+    this.#surroundings.note(
+      `${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`
+    )
+    this.#restart = setTimeout(() => void this.#startAgain(), waitMs)
+  }
+
+  async #startAgain(): Promise<void> {
+    try {
+      await this.#launchWhereFree()
+    } catch (error) {
+      this.#died(messageOf(error))
+      return
+    }
+    const runs = `${this.plan.name} runs again, as process ${this.pid ?? '-'}`
+    // Whatever fails from here on, the peer itself runs: a second process on its data must not
+    // start.
+    await this.#surroundings.ready(this.plan).then(
+      () => this.#surroundings.note(runs),
+      (error: unknown) =>
+        this.#surroundings.note(`${runs}, but that could not be saved: ${messageOf(error)}`)
+    )
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
+/** The program that this process runs, compiled or not. */
+function programFile(): string {
+  return fileURLToPath(
+    new URL(import.meta.url.endsWith('.ts') ? '../../main.ts' : '../../main.js', import.meta.url)
+  )
+}
+
+/**
+ * Waits for as long as the process lives. No deadline could tell a busy machine from a process that
+ * hangs, so the user is told, and decides.
+ */
+async function firstMessage(
+  child: ChildProcess,
+  name: string,
+  note: EdgeSurroundings['note']
+): Promise<ReadyMessage> {
+  const slow = `${name} is still starting, as process ${child.pid ?? '-'}. A busy machine can take minutes. Ctrl-C stops the demo.`
+  const reminder = setInterval(() => note(slow), reminderMs)
+  try {
+    const first = await new Promise<ParentMessage>((resolve, reject) => {
+      child.once('message', resolve)
+      child.once('error', reject)
+      // The event `exit` may come before the last message, which says why the process has ended.
+      child.once('close', (code, signal) => reject(endedEarly(name, code, signal)))
+    })
+    if (first.type === 'ready') return first
+    throw new StoreError(first.code as ErrorCode, `${name}: ${first.message}`)
+  } finally {
+    clearInterval(reminder)
+  }
+}
+
+function endedEarly(name: string, code: number | null, signal: NodeJS.Signals | null): StoreError {
+  if (signal === null)
+    return new StoreError(
+      'ERR_INTERNAL',
+      `${name} ended before it was ready, with exit code ${code}.`
+    )
+  const advice =
+    'A machine that is short of memory does that. Start the demo again, with fewer --peers if it happens again.'
+  return new StoreError(
+    'ERR_CLOSED',
+    `${name} was ended by ${signal} before it was ready. ${advice}`
+  )
+}

@@ -1,0 +1,194 @@
+/**
+ * Serves the built page and one small JSON file that tells it which peers to join. Static files
+ * only, from one folder, under a content security policy that lets the page run its own code and
+ * connect to peers, and nothing else. The secret is served only on loopback.
+ */
+import { createReadStream } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { extname, join, normalize, sep } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { TLSSocket } from 'node:tls'
+import { proxyHeaderAmong } from '../../../dynamo/core/forwarded.ts'
+import { provesSecret, type Lan } from './lan.ts'
+import { openListeners, type Listeners } from './listeners.ts'
+
+export const loopbackNames: readonly string[] = ['localhost', '127.0.0.1', '[::1]']
+
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "connect-src 'self' ws: wss:",
+  "img-src 'self' data:",
+  "worker-src 'self' blob:",
+  "font-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'"
+].join('; ')
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.json': 'application/json; charset=utf-8',
+  '.map': 'application/json; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.png': 'image/png',
+  '.ico': 'image/x-icon',
+  '.woff2': 'font/woff2',
+  '.wasm': 'application/wasm',
+  '.webmanifest': 'application/manifest+json',
+  '.txt': 'text/plain; charset=utf-8'
+}
+
+/** What the page reads from `/dynamesh.json`. It waits until there are addresses or relays. */
+export interface PageConfig {
+  readonly cluster: string
+  readonly secret: string
+  /** WebSocket addresses of peers. */
+  readonly join: readonly string[]
+  /** Paths of relays on this port. */
+  readonly relays?: readonly string[] | undefined
+  readonly replicas?: 'all' | undefined
+  /** The page's URL for other devices. */
+  readonly lanUrl?: string | undefined
+  readonly peers: readonly { readonly name: string; readonly peerId: string | undefined }[]
+}
+
+/** Answers requests below `/browse/`. They have passed the checks of all other requests. */
+export type PageRoutes = (request: IncomingMessage, response: ServerResponse) => Promise<void>
+
+/**
+ * What is served beside the files: the demo's configuration, or the routes of `dynamesh browse`.
+ */
+export type PageSource = (() => PageConfig) | { readonly routes: PageRoutes }
+
+/** A running page server. */
+export type PageServer = Listeners
+
+/**
+ * Serves `folder` on `port` of this machine. Rejects with the system's error when the port is
+ * taken.
+ */
+export function pageServer(
+  folder: string,
+  port: number,
+  source: PageSource,
+  lan?: Lan
+): Promise<PageServer> {
+  return openListeners(port, lan, (request, response) => {
+    respond(folder, source, request, response).catch(() => response.destroy())
+  })
+}
+
+async function respond(
+  folder: string,
+  source: PageSource,
+  request: IncomingMessage,
+  response: ServerResponse
+): Promise<void> {
+  response.setHeader('content-security-policy', POLICY)
+  response.setHeader('x-content-type-options', 'nosniff')
+  response.setHeader('referrer-policy', 'no-referrer')
+  response.setHeader('cross-origin-opener-policy', 'same-origin')
+  response.setHeader('cross-origin-resource-policy', 'same-origin')
+  if (!isOwnPage(request))
+    return refuse(
+      response,
+      403,
+      'This server answers its own page only, at localhost or its printed link.'
+    )
+  const path = pathOf(request.url ?? '/')
+  if (typeof source === 'object' && path?.startsWith('/browse/') === true)
+    return source.routes(request, response)
+  const isHead = request.method === 'HEAD'
+  if (request.method !== 'GET' && !isHead)
+    return refuse(response, 405, 'This server takes GET and HEAD.')
+  if (typeof source === 'function' && path === '/dynamesh.json')
+    return sendConfig(request, response, source())
+  if (path === undefined) return refuse(response, 400, 'The path is not acceptable.')
+  await sendFile(response, folder, path === '/' ? '/index.html' : path, isHead)
+}
+
+/**
+ * False for cross-origin requests, DNS rebinding and proxies. Each could bring the cluster's secret
+ * or its data to somebody elsewhere, or write in the operator's name.
+ */
+function isOwnPage({ headers, socket }: IncomingMessage): boolean {
+  if (proxyHeaderAmong(Object.keys(headers)) !== undefined) return false
+  const [scheme, defaultPort, names] =
+    socket instanceof TLSSocket
+      ? ['https', 443, [socket.localAddress ?? '']]
+      : ['http', 80, loopbackNames]
+  const hosts =
+    socket.localPort === defaultPort ? names : names.map(name => `${name}:${socket.localPort ?? 0}`)
+  const { host = '', origin } = headers
+  // Another site may link here, but must not read the response.
+  const isReader =
+    headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate'
+  return (
+    hosts.includes(host) && (origin === undefined || origin === `${scheme}://${host}`) && !isReader
+  )
+}
+
+/** The decoded path, or `undefined` when it tries to leave the folder or cannot be decoded. */
+function pathOf(url: string): string | undefined {
+  try {
+    const path = decodeURIComponent(url.split(/[?#]/, 1)[0] ?? '/')
+    const isSafe =
+      path.startsWith('/') &&
+      !path.includes('\0') &&
+      !path.includes('\\') &&
+      !path.split('/').some(part => part.startsWith('.'))
+    return isSafe ? path : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function sendConfig(
+  { headers, method, socket }: IncomingMessage,
+  response: ServerResponse,
+  config: PageConfig
+): void {
+  const isLan = socket instanceof TLSSocket
+  if (isLan && !provesSecret(headers.authorization, config.secret)) {
+    response.setHeader('www-authenticate', 'Bearer')
+    return refuse(response, 401, 'This demo needs the whole link that it has printed.')
+  }
+  // The addresses in `join` are on loopback, where another device finds no server.
+  const served = isLan ? { ...config, secret: undefined, join: [] } : config
+  response.writeHead(200, { 'content-type': TYPES['.json'], 'cache-control': 'no-store' })
+  response.end(method === 'HEAD' ? undefined : JSON.stringify(served))
+}
+
+async function sendFile(
+  response: ServerResponse,
+  folder: string,
+  path: string,
+  isHead: boolean
+): Promise<void> {
+  const file = normalize(join(folder, path))
+  const type = TYPES[extname(file).toLowerCase()]
+  const found =
+    file.startsWith(normalize(folder + sep)) && type !== undefined
+      ? await stat(file).catch(() => undefined)
+      : undefined
+  if (found === undefined || !found.isFile()) return refuse(response, 404, 'There is no such file.')
+  // Files under assets/ have a hash of their contents in their name.
+  const cache = path.startsWith('/assets/') ? 'public, max-age=31536000, immutable' : 'no-cache'
+  response.writeHead(200, {
+    'content-type': type,
+    'content-length': found.size,
+    'cache-control': cache
+  })
+  if (isHead) response.end()
+  else await pipeline(createReadStream(file), response).catch(() => response.destroy())
+}
+
+function refuse(response: ServerResponse, status: number, text: string): void {
+  response.writeHead(status, { 'content-type': TYPES['.txt'], 'cache-control': 'no-store' })
+  response.end(`${text}\n`)
+}

@@ -1,0 +1,125 @@
+/**
+ * The folder of a running app as a `.tar.gz`: its label, the store's backup, its own files, and the
+ * uploads. They are read in this order, so the backup has the account and the photo of every entry.
+ */
+import { createWriteStream } from 'node:fs'
+import { lstat, mkdtemp, open, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import { createTarPacker } from 'modern-tar'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import {
+  appNames,
+  savedFilesIn,
+  type AppLabel
+} from '../../../platforms/nodejs/app-folder/layout.ts'
+import { printableJson } from '../../../store/support/escape.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import type { LocalAccess } from '../../access/access.ts'
+import { checkBackup } from '../../shell/report/backup-summary.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { isDatabase, isPartOfDatabase, snapshotOf } from './sqlite.ts'
+import { hasKey, type AppSummary } from './summary.ts'
+
+export interface Saving {
+  readonly folder: string
+  readonly label: AppLabel
+  readonly access: LocalAccess
+  readonly terminal: Terminal
+}
+
+type Write = (chunk: Uint8Array) => Promise<void>
+/** Resolves to false if the file has been deleted meanwhile. */
+type Add = (name: string, file: string) => Promise<boolean>
+
+export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
+  const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
+  const { readable, controller } = createTarPacker()
+  // Photos do not shrink, and trying would take the app's processor. Gzip is here for its checksum.
+  const writing = pipeline(readable, createGzip({ level: 0 }), async chunks => {
+    for await (const chunk of chunks) await write(chunk as Uint8Array)
+  })
+  const add: Add = async (name, file) => {
+    if (saving.terminal.interrupted.aborted)
+      throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
+    await using handle = await unlessMissing(open(file))
+    if (handle === undefined) return false
+    const { size, mtime } = await handle.stat()
+    const entry = controller.add({ name, size, mtime, mode: 0o600 }).getWriter()
+    // A log may grow while it is read.
+    const parts = size === 0 ? [] : handle.createReadStream({ end: size - 1, autoClose: false })
+    let missing = size
+    for await (const part of parts as AsyncIterable<Uint8Array>) {
+      await entry.write(part)
+      missing -= part.length
+    }
+    if (missing > 0)
+      throw new StoreError('ERR_IO', `${file} was cut short while it was saved. Try again.`)
+    await entry.close()
+    return true
+  }
+  const packing = addAll(saving, scratch, add)
+  void packing.then(
+    () => controller.finalize(),
+    (error: unknown) => controller.error(isStoreError(error) ? error : unsaved(saving, error))
+  )
+  try {
+    await writing
+    return await packing
+  } finally {
+    saving.terminal.redraw('')
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+const unsaved = ({ folder }: Saving, cause: unknown): StoreError =>
+  new StoreError('ERR_IO', `${folder} cannot be saved: ${reasonOf(cause)}.`, { cause })
+
+async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSummary> {
+  const { folder, label, terminal } = saving
+  const takenAt = new Date().toISOString()
+  await add(appNames.label, join(folder, appNames.label))
+  const copies = await addStore(saving, join(scratch, 'store'), add)
+  // A link to a disk that is not mounted fails here. It would look like an app without uploads.
+  const uploads = join(folder, appNames.uploads)
+  if ((await unlessMissing(lstat(uploads))) !== undefined) await stat(uploads)
+  let files = 0
+  const leftOut = (name: string, why: string): void =>
+    terminal.note(`${printableJson(name)} is not saved: ${why}.`)
+  for await (const name of savedFilesIn(folder, '', undefined, leftOut)) {
+    const file = join(folder, name)
+    // A user may upload a database too, and that is only bytes.
+    const isOwn = !name.startsWith(`${appNames.uploads}/`)
+    if (isOwn && (await isPartOfDatabase(file))) continue
+    if (isOwn && (await isBackup(file))) {
+      leftOut(name, 'it is a backup, and would be lost with this folder. Keep it elsewhere')
+      continue
+    }
+    const source =
+      isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch, saving.access) : file
+    if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
+  }
+  return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }
+}
+
+/** Each backup would have all earlier ones. Nothing is compressed, so its first name can be read. */
+async function isBackup(file: string): Promise<boolean> {
+  await using handle = await unlessMissing(open(file))
+  const head = Buffer.alloc(32)
+  await handle?.read(head)
+  return head.readUInt16BE() === 0x1f_8b && head.includes(`${appNames.label}\0`)
+}
+
+/** An archive needs each size first. Gives `undefined` for an app server that stores nothing. */
+async function addStore(saving: Saving, file: string, add: Add): Promise<number | undefined> {
+  const { access, terminal } = saving
+  if (!(await access.status()).storage.persistent) return undefined
+  await pipeline(access.export(), createWriteStream(file, { mode: 0o600 }))
+  await using handle = await open(file)
+  const { copies } = await checkBackup(handle.createReadStream(), terminal, 'saving')
+  await add(appNames.restored, file)
+  return copies
+}

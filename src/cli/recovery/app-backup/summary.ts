@@ -1,0 +1,49 @@
+/** What `backup` and `restore` show of the backup of an app. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { appNames, type AppLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
+import { pairs } from '../../shell/terminal/table.ts'
+
+export interface AppSummary {
+  readonly cluster: string
+  readonly takenAt: string
+  /** `undefined` for an app server that stores nothing. */
+  readonly copies: number | undefined
+  /** The uploads, the key and the app's own files. */
+  readonly files: number
+  readonly hasKey: boolean
+}
+
+export async function hasKey(folder: string, label: AppLabel): Promise<boolean> {
+  return isKeyOf(await readFile(join(folder, appNames.key), 'utf8').catch(() => ''), label)
+}
+
+/** The file can have an earlier key, if a variable gives the present one. */
+export async function isKeyOf(key: string, { authority }: AppLabel): Promise<boolean> {
+  const { authorityOf } = await import('../../../platforms/nodejs/authority.ts')
+  try {
+    return authorityOf(key) === authority
+  } catch {
+    return false
+  }
+}
+
+export function appSummaryText(done: string, file: string, summary: AppSummary): string {
+  const { cluster, takenAt, copies, files } = summary
+  return pairs([
+    [done, file],
+    ['cluster', cluster],
+    ['taken', takenAt],
+    [
+      'copies',
+      String(copies ?? 'none: this app server stores nothing, so back up its servers too')
+    ],
+    ['files', `${files}, counting uploads and all other files of the folder`],
+    [
+      'key',
+      summary.hasKey
+        ? 'in the backup, so keep the backup secret'
+        : 'not in the backup: the app needs the same DYNAMESH_KEY after a restore'
+    ]
+  ])
+}

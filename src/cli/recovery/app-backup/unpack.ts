@@ -1,0 +1,142 @@
+/** Checks the backup of an app, and unpacks it into an empty folder. */
+import { open, readdir, stat, utimes } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { createTarDecoder, type ParsedTarEntry } from 'modern-tar'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import {
+  makePrivateFolder,
+  syncFile,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { fillFolder } from '../../../platforms/nodejs/app-folder/filling.ts'
+import {
+  appNames,
+  isContent,
+  labelIn,
+  type AppLabel
+} from '../../../platforms/nodejs/app-folder/layout.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { checkBackup, type BackupSummary } from '../../shell/report/backup-summary.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { bytesOf } from '../../shell/terminal/backup-file.ts'
+import { isKeyOf, type AppSummary } from './summary.ts'
+
+const smallFileBytesMax = 4096
+
+/** Reads all of it. Throws `ERR_BACKUP_CORRUPT`. */
+export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
+  let label: AppLabel | undefined
+  let store: BackupSummary | undefined
+  let [takenAt, key, files] = ['', '', 0]
+  try {
+    for await (const { header, body } of entriesOf(file, terminal)) {
+      const isSmall = header.size <= smallFileBytesMax
+      if (header.name === appNames.label) {
+        label = labelIn(isSmall ? await text(body) : '', file)
+        continue
+      }
+      takenAt = header.mtime?.toISOString() ?? takenAt
+      if (header.name.startsWith(`${appNames.store}/`)) throw noAppError(file)
+      if (header.name === appNames.restored) store = await checkBackup(body, terminal, 'checking')
+      else if (header.name === appNames.key && isSmall) key = await text(body)
+      else await body.pipeTo(new WritableStream())
+      if (header.name !== appNames.restored) terminal.redraw(`checking: ${++files} files`)
+    }
+  } catch (error) {
+    throw isStoreError(error) ? error : damaged(file, reasonOf(error))
+  } finally {
+    terminal.redraw('')
+  }
+  if (label === undefined) throw noAppError(file)
+  const { cluster } = label
+  const hasKey = await isKeyOf(key, label)
+  return { cluster, takenAt: store?.takenAt ?? takenAt, copies: store?.copies, files, hasKey }
+}
+
+/** After a lost volume, the nightly backup would replace the only good one by that of an empty app. */
+export async function mustBeReplaceable(
+  file: string,
+  { authority }: AppLabel,
+  terminal: Terminal
+): Promise<void> {
+  const earlier = await labelOf(file, terminal).catch(() => undefined)
+  if (earlier === undefined || earlier.authority === authority) return
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} is the backup of an app with another key, and was not replaced. If the app has lost its volume, restore this backup. Otherwise move it away, or name another file.`
+  )
+}
+
+/** `backup` writes the label first. */
+async function labelOf(file: string, terminal: Terminal): Promise<AppLabel | undefined> {
+  if (!(await stat(file)).isFile()) return undefined
+  for await (const { header, body } of entriesOf(file, terminal)) {
+    const isLabel = header.name === appNames.label && header.size <= smallFileBytesMax
+    return isLabel ? labelIn(await text(body), file) : undefined
+  }
+  return undefined
+}
+
+/** Throws unless a restore may fill the folder. What an interrupted restore has left does not count. */
+export async function mustBeEmpty(folder: string): Promise<void> {
+  const names = (await unlessMissing(readdir(folder))) ?? []
+  const found = names.filter(isContent)
+  if (found.length === 0) return
+  throw new StoreError(
+    'ERR_CONFIG',
+    `The backup of an app is restored into an empty folder, but ${folder} has ${found.slice(0, 3).join(', ')}. Stop the app and move that folder away, or name a new one with --data. To bring back only some data while the app runs, use \`dynamesh undo\`. Nothing was changed.`
+  )
+}
+
+export async function unpackApp(file: string, folder: string, terminal: Terminal): Promise<void> {
+  await fillFolder(folder, async draft => {
+    const parents = new Set<string>()
+    let files = 0
+    for await (const { header, body } of entriesOf(file, terminal)) {
+      const path = join(draft, header.name)
+      if (!parents.has(dirname(path))) await makePrivateFolder(dirname(path))
+      parents.add(dirname(path))
+      await using handle = await open(path, 'wx', 0o600)
+      for await (const part of body) await handle.appendFile(part)
+      // A sweep of old uploads goes by this time.
+      if (header.mtime !== undefined) await utimes(path, header.mtime, header.mtime)
+      await syncFile(handle)
+      terminal.redraw(`restoring: ${++files} files`)
+    }
+    for (const parent of parents) await syncFolder(parent)
+    await mustBeEmpty(folder)
+  }).finally(() => terminal.redraw(''))
+}
+
+/** Its files. Somebody may have unpacked it and packed it again, as by `tar -cf FILE .`. */
+export async function* entriesOf(file: string, terminal: Terminal): AsyncGenerator<ParsedTarEntry> {
+  const archive = Readable.toWeb(Readable.from(bytesOf(file))) as ReadableStream<Uint8Array>
+  for await (const entry of archive.pipeThrough(createTarDecoder({ strict: true }))) {
+    if (terminal.interrupted.aborted)
+      throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
+    const [name, { type }] = [entry.header.name.replace(/^\.\//, ''), entry.header]
+    // The `tar` of macOS adds a file `._NAME` for the attributes of NAME.
+    if (type === 'directory' || /(^|\/)\._[^/]*$/.test(name)) {
+      await entry.body.pipeTo(new WritableStream())
+      continue
+    }
+    if (type !== 'file' || name.split(/[/\\]/).some(part => /^\.{0,2}$/.test(part)))
+      throw damaged(file, `it has the entry ${JSON.stringify(name)}, which no backup has`)
+    yield { ...entry, header: { ...entry.header, name } }
+  }
+}
+
+export const noAppError = (file: string): StoreError =>
+  new StoreError(
+    'ERR_BACKUP_CORRUPT',
+    `${file} is no archive of "dynamesh backup", which has ${appNames.label} at its top and no folder "${appNames.store}". If it is a copy of the folder of a stopped app, unpack it with tar. Nothing was changed.`
+  )
+
+export const damaged = (file: string, why: string): StoreError =>
+  new StoreError(
+    'ERR_BACKUP_CORRUPT',
+    `${file} is damaged or cut short: ${why}. Use another copy. Nothing was changed.`
+  )

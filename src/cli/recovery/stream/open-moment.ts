@@ -1,0 +1,70 @@
+/** Finds the moment that a command's flags name. The command reads the bucket by itself. */
+import { backupSettingsOf } from '../../../app/server/backup/options.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { findMoment, type Found } from '../../../platforms/nodejs/backup/restoring.ts'
+import type { BackupAccess } from '../../../platforms/nodejs/backup/server-backup.ts'
+import { isOverNetwork } from '../../access/cluster-options.ts'
+import { dataFolder, localAccess } from '../../access/open-access.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Invocation } from '../../shell/invocation/command.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { timeIn } from './time.ts'
+
+export interface OpenMoment {
+  readonly found: Found
+  readonly location: string
+  /** Is there if the server that writes this backup runs on --data. */
+  readonly running: BackupAccess | undefined
+  /** What the moment may lack. It grows while the moment is read. */
+  readonly gaps: readonly string[]
+}
+
+/** The server first sends what is due, and with `damaged` a new copy. */
+export async function runningBackup(
+  invocation: Invocation,
+  terminal: Terminal,
+  damaged?: readonly string[]
+): Promise<BackupAccess | undefined> {
+  if (isOverNetwork(invocation, terminal)) return undefined
+  try {
+    return await (await localAccess(invocation, terminal)).backup(damaged)
+  } catch (error) {
+    if (isStoreError(error) && /^ERR_(NETWORK|WIRE_UNSUPPORTED)$/.test(error.code)) return undefined
+    throw error
+  }
+}
+
+export async function openMoment(invocation: Invocation, terminal: Terminal): Promise<OpenMoment> {
+  const atMs = timeIn(invocation.text('at') ?? 'now', Date.now())
+  const running = invocation.has('backup') ? undefined : await runningBackup(invocation, terminal)
+  const data = dataFolder(invocation, terminal)
+  const backup = backupSettingsOf(running?.options ?? invocation.text('backup'), {
+    variables: terminal.environment,
+    data
+  })
+  if (backup === undefined)
+    throw usageError(
+      `No server with a continuous backup runs on ${data}. Name its folder with --data, or set ` +
+        'DYNAMESH_BACKUP and DYNAMESH_BACKUP_SECRET, or give a FILE.'
+    )
+  // Whoever tries her saved copy of the secret must not take the server's for it.
+  const own = terminal.environment['DYNAMESH_BACKUP_SECRET']?.trim() ?? ''
+  if (running !== undefined && own !== '' && own !== backup.secret)
+    terminal.note(
+      'warning: DYNAMESH_BACKUP_SECRET differs from the secret of the running server, which is used here.'
+    )
+  const gaps: string[] = []
+  const warn = (message: string): void => terminal.note(`warning: ${message}`)
+  const gap = (message: string): void => {
+    gaps.push(message)
+    warn(message)
+  }
+  const [skipsDamage, signal] = [invocation.switch('skip-damaged'), terminal.interrupted]
+  // `undo` has no such flag.
+  const takesOldAccounts =
+    'old-accounts' in invocation.command.flags && invocation.switch('old-accounts')
+  const found = await findMoment(backup, { atMs, takesOldAccounts, skipsDamage, gap, warn, signal })
+  const { location } = running?.status ?? backup.bucket
+  if (found !== undefined) return { found, location, running, gaps }
+  throw new StoreError('ERR_NOT_FOUND', `There is no backup in ${location}. Check its name.`)
+}

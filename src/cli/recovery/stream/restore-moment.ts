@@ -1,0 +1,135 @@
+/** `dynamesh restore` without a file: checks, unpacks or merges a moment of the continuous backup. */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { fillFolder } from '../../../platforms/nodejs/app-folder/filling.ts'
+import { appNames, readLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
+import type { ImportOptions } from '../../../store/api/device.ts'
+import { printableJson } from '../../../store/support/escape.ts'
+import type { LocalAccess } from '../../access/access.ts'
+import { dataFolder, localAccess } from '../../access/open-access.ts'
+import { mustBeEmpty } from '../app-backup/unpack.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Invocation } from '../../shell/invocation/command.ts'
+import { pairs } from '../../shell/terminal/table.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { openMoment, runningBackup, type OpenMoment } from './open-moment.ts'
+
+export async function restoreMoment(
+  invocation: Invocation,
+  terminal: Terminal,
+  stale: ImportOptions['stale']
+): Promise<void> {
+  if (invocation.switch('check')) {
+    const opened = await checkAndReport(invocation, terminal)
+    if (opened.gaps.length === 0) return report('intact', opened, invocation, terminal)
+    throw new StoreError(
+      'ERR_BACKUP_CORRUPT',
+      'That moment can be restored only with the gaps above. If a server has just started, check again in a minute.'
+    )
+  }
+  const server = await runningServer(invocation, terminal)
+  if (server === undefined) return unpack(invocation, terminal)
+  // As with a file, all is checked before a part is merged.
+  await check(await openMoment(invocation, terminal), terminal)
+  const opened = await openMoment(invocation, terminal)
+  const { cluster, moment } = opened.found
+  await server.import(moment.asBackup(cluster, moment.blocksToRestore()), stale)
+  await report('restored', opened, invocation, terminal)
+  if (!invocation.switch('json'))
+    terminal.note(
+      'Later writes and deletes stay. To bring a list back as it was, use dynamesh undo.'
+    )
+}
+
+/** No listing shows damaged bytes, so the server that writes this backup is told of them. */
+async function checkAndReport(invocation: Invocation, terminal: Terminal): Promise<OpenMoment> {
+  try {
+    const opened = await openMoment(invocation, terminal)
+    await check(opened, terminal)
+    return opened
+  } catch (error) {
+    const isOfLatest = !invocation.has('backup') && (invocation.text('at') ?? 'now') === 'now'
+    if (!isOfLatest || !isStoreError(error) || error.code !== 'ERR_BACKUP_CORRUPT') throw error
+    const { object } = error.details
+    if (await runningBackup(invocation, terminal, typeof object === 'string' ? [object] : []))
+      terminal.note('The running server sends a new copy of what is damaged. Check again.')
+    throw error
+  }
+}
+
+/** A peer of `dynamesh start`, and no app. */
+async function runningServer(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<LocalAccess | undefined> {
+  if ((await readLabel(dataFolder(invocation, terminal))) !== undefined) return undefined
+  const access = await localAccess(invocation, terminal)
+  return access.status().then(
+    () => access,
+    () => undefined
+  )
+}
+
+async function unpack(invocation: Invocation, terminal: Terminal): Promise<void> {
+  if (!invocation.has('data'))
+    throw usageError('Name the empty folder of an app with --data, or that of a running server.')
+  const folder = dataFolder(invocation, terminal)
+  await mustBeEmpty(folder)
+  const opened = await openMoment(invocation, terminal)
+  await fillFolder(folder, async draft => {
+    await opened.found.withProgress(line => terminal.note(line), opened.found.unpack(draft))
+    if (!opened.found.files().has(appNames.label) && opened.gaps.length === 0)
+      throw usageError(
+        `This is the backup of servers, and of no app. Run "dynamesh start" on ${folder} without the backup, and restore while it runs.`
+      )
+    await mustBeEmpty(folder)
+  })
+  await report('restored', opened, invocation, terminal)
+  if (!invocation.switch('json')) terminal.note(`now start the app on ${folder}`)
+}
+
+/** Reads all that a restore would read. */
+async function check({ found, location, running }: OpenMoment, terminal: Terminal): Promise<void> {
+  const { moment } = found
+  try {
+    for await (const _ of moment.blocks()) terminal.redraw(`checking: ${moment.copies} copies`)
+    await found.eachFile(async (name, file) => {
+      for await (const _ of file.read()) terminal.redraw(`checking: ${name}`)
+    })
+  } finally {
+    terminal.redraw('')
+  }
+  if (running === undefined || moment.origin === 'chosen') return
+  const { sent, status } = running
+  if (status.problem !== undefined)
+    throw new StoreError(status.problem.code, status.problem.message)
+  // Only the server can tell that the end of its stream has gone.
+  if (sent !== undefined && (moment.origin[sent.id] ?? 0) < sent.last)
+    throw new StoreError(
+      'ERR_BACKUP_CORRUPT',
+      `The piece ${sent.last} was sent, and is missing in ${location}. Restart the server, and it sends a new copy.`
+    )
+}
+
+function report(
+  done: string,
+  { found, location, gaps }: OpenMoment,
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<void> {
+  const { cluster, moment } = found
+  const { servers, copies } = moment
+  const [takenAt, oldestAt] = [moment.atMs, moment.oldestMs].map(ms => new Date(ms).toISOString())
+  const files = moment.files.size
+  return terminal.print(
+    invocation.switch('json')
+      ? printableJson({ location, cluster, takenAt, oldestAt, servers, copies, files, gaps })
+      : pairs([
+          [done, location],
+          ['cluster', cluster],
+          ['moment', `${takenAt}; the backup goes back to ${oldestAt}`],
+          ['servers', String(servers)],
+          ['copies', String(copies)],
+          ['files', String(files)]
+        ])
+  )
+}

@@ -1,0 +1,59 @@
+/** The flags that name a moment of a continuous backup. */
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Flags, Invocation } from '../../shell/invocation/command.ts'
+
+export const momentFlags: Flags = {
+  at: {
+    kind: 'text',
+    value: 'TIME',
+    help: "In place of FILE, a moment of the continuous backup: now, '10 minutes ago' or 2027-03-01T14:30Z. Without a zone, it is this machine's time."
+  },
+  backup: {
+    kind: 'text',
+    value: 'PLACE',
+    help: 'The bucket or folder of that backup. Default: that of the server that runs on --data, or DYNAMESH_BACKUP.'
+  },
+  'skip-damaged': {
+    kind: 'switch',
+    help: 'With --at: leave out what is damaged or missing, and list it.'
+  }
+}
+
+/** True for a moment, and false for a file. Only a check takes the last moment without being told. */
+export function namesMoment(invocation: Invocation, hasFile: boolean, isCheck = false): boolean {
+  const flag = Object.keys(momentFlags).find(name => invocation.has(name))
+  if (hasFile && flag !== undefined)
+    throw usageError(`--${flag} is for the continuous backup, so give no FILE.`)
+  if (hasFile || isCheck || invocation.has('at')) return !hasFile
+  throw usageError(
+    "This needs FILE, or a moment of the continuous backup, as in --at '10 minutes ago'."
+  )
+}
+
+const unitsMs: Readonly<Record<string, number>> = {
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 7 * 86_400_000
+}
+const ago = /^(\d+(?:\.\d+)?|an?) ?([smhdw]|(?:sec|second|min|minute|hour|day|week)s?) ago$/
+const dated = /^(\d{4}-\d\d-\d\d)[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(z|[+-]\d\d:?\d\d)?$/
+
+/** `undefined` for `now`, the last moment. */
+export function timeIn(given: string, nowMs: number): number | undefined {
+  const text = given.trim().toLowerCase()
+  if (text === 'now') return undefined
+  const [, count, unit = ''] = ago.exec(text) ?? []
+  if (count !== undefined)
+    return nowMs - (count.startsWith('a') ? 1 : Number(count)) * (unitsMs[unit.charAt(0)] ?? 0)
+  const [, day = '', time, zone = ''] = dated.exec(text) ?? []
+  const atMs = Date.parse(`${day}T${time}${zone.toUpperCase()}`)
+  // JavaScript takes February 30 for a day in March.
+  if (Number.isNaN(atMs) || !new Date(day).toISOString().startsWith(day))
+    throw usageError("--at must be now, or a time such as '10 minutes ago' or 2027-03-01T14:30Z.")
+  if (atMs <= nowMs + 60_000) return atMs
+  throw usageError(
+    `--at is in the future: it is ${new Date(nowMs).toISOString()}. Check the time zone.`
+  )
+}

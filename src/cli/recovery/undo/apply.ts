@@ -1,0 +1,45 @@
+/**
+ * Makes the writes of a plan. Files and logs go first, so that no entry names what is not there. The
+ * members of a deleted team come last, and so find all its data.
+ */
+import type { Durable, KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
+import type { GetOptions } from '../../../store/api/requests.ts'
+import type { Access } from '../../access/access.ts'
+import { partlyDone } from '../../shell/outcome/partly-done.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import type { LostFiles } from './lost-files.ts'
+import type { Plan } from './plan.ts'
+
+const writesPerStep = 512
+
+export async function applyPlan(
+  { changes, logWrites, team }: Plan,
+  files: LostFiles,
+  access: Access,
+  options: GetOptions,
+  terminal: Terminal
+): Promise<Durable> {
+  // The concurrent values of one key are written in turn, and deletes come when all else is back.
+  const [puts, deletes] = [[] as KeyWrite[][], [] as KeyWrite[]]
+  for (const { writes } of changes)
+    for (const [index, write] of writes.entries())
+      (write.value === undefined ? deletes : (puts[index] ??= [])).push(write)
+  const rounds = [logWrites, ...puts, deletes, ...(team?.rounds ?? [])]
+  const total = rounds.reduce((sum, { length }) => sum + length, 0)
+  let [done, durable] = [0, true]
+  try {
+    await files.bringBack(terminal)
+    for (const round of rounds)
+      for (let from = 0; from < round.length; from += writesPerStep) {
+        const some = round.slice(from, from + writesPerStep)
+        terminal.redraw(`writing: ${done} of ${total}`)
+        done += some.length
+        durable = (await access.putMany(some, options)).durable && durable
+      }
+  } catch (error) {
+    throw done > 0 ? partlyDone(error, 'undo') : error
+  } finally {
+    terminal.redraw('')
+  }
+  return { durable }
+}

@@ -1,0 +1,112 @@
+/**
+ * Gives a deleted team the members that a backup has. Its rows get a version above that of the
+ * delete, so the team's roster takes them in. Invitations do not come back.
+ */
+import { hashOf, userGroup } from '../../../app/model/ids.ts'
+import {
+  aboutId,
+  allTeamsListName,
+  erasingListName,
+  teamListName,
+  userListName
+} from '../../../app/members/stored.ts'
+import { ordersList, type Order } from '../../../app/members/erasure-orders.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
+import type { GetOptions } from '../../../store/api/requests.ts'
+import { keyBytes } from '../../../store/support/key-input.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { Access } from '../../access/access.ts'
+import { currentKeys, type Current } from '../../data/entries/current-items.ts'
+import type { ErasedUsers } from '../../data/entries/erased-users.ts'
+import { listOfParts } from '../../data/model/list-name.ts'
+import { siblingsIn, type SavedData } from './saved-data.ts'
+import { newestRowOf, teamRowOf } from '../../data/entries/team-rows.ts'
+
+export interface ReturningTeam {
+  readonly name: string
+  readonly members: readonly { readonly user: string; readonly role: string }[]
+  /**
+   * A page fetches a ticket when it sees its user's row, so the team's list must show her by then.
+   * The row with the team's name is the last row, because until then the team counts as deleted, and
+   * an undo that was cut off begins again.
+   */
+  readonly rounds: readonly (readonly KeyWrite[])[]
+}
+
+interface Sources {
+  readonly access: Access
+  readonly options: GetOptions
+  readonly saved: SavedData
+  readonly erased: ErasedUsers
+}
+
+/** `undefined` for a team that exists, or that the backup does not have. */
+export async function returningTeam(
+  team: string,
+  { access, options, saved, erased }: Sources
+): Promise<ReturningTeam | undefined> {
+  const read = async (keys: readonly Uint8Array[]): Promise<readonly Current[]> => {
+    const all: Current[] = []
+    // An old copy could make a team look deleted, and give its removed members their places again.
+    for await (const now of currentKeys(access, keys, { ...options, sloppy: false })) all.push(now)
+    return all
+  }
+  const about = await read([keyBytes([listOfParts([teamListName, team]), aboutId])])
+  if (about.some(({ siblings }) => newestRowOf(siblings)?.name !== undefined)) return undefined
+  const erasing = await read([keyBytes([erasingListName, team])])
+  if (erasing.some(({ siblings }) => newestRowOf(siblings) !== undefined))
+    throw new StoreError(
+      'ERR_OVERLOADED',
+      'The team was deleted, and a back end of the app has not finished erasing it. Nothing was changed.'
+    )
+  const rows = [...saved.records.values()]
+    .filter(({ key }) => teamRowOf(key) !== undefined)
+    .map(({ key, record }) => ({ key, ...newestRowOf(siblingsIn(record)) }))
+  const name = rows.find(({ key }) => teamRowOf(key)?.[1] === aboutId)?.name
+  if (name === undefined) return undefined
+  const members = rows.flatMap(({ key, user, role }) =>
+    user === undefined || role === undefined ? [] : { key, user, role }
+  )
+  const gone: string[] = []
+  for (const { user } of members) if (await erased.has(user)) gone.push(user)
+  if (gone.length > 0 && gone.length === members.length)
+    throw new StoreError(
+      'ERR_NOT_FOUND',
+      'All members of this team are erased, so it stays deleted. Nothing was changed.'
+    )
+  // Only a back end knows the roles, and so who follows an erased admin. She is locked out meanwhile.
+  const sweeps = (
+    await read(gone.map(user => keyBytes([ordersList, `${hashOf(user)}:${team}`])))
+  ).map(({ key, context }, at) => {
+    const order: Order = { type: 'sweep', user: gone[at] as string, entries: false }
+    return { key, context, value: utf8(JSON.stringify(order)) }
+  })
+  const ofTeam = await read(members.map(({ key }) => key))
+  const ofUsers = await read(
+    members.map(({ user }) => keyBytes([listOfParts([userListName, userGroup(user)]), team]))
+  )
+  const ofAll = await read([keyBytes([allTeamsListName, team])])
+  const listed = members.map(({ user, role }) => ({ user, role }))
+  const version = [...about, ...ofAll, ...ofTeam, ...ofUsers].reduce(
+    (highest, { siblings }) => Math.max(highest, (newestRowOf(siblings)?.version ?? 0) + 1),
+    Date.now()
+  )
+  const writes = (nows: readonly Current[], rowAt: (at: number) => object): readonly KeyWrite[] =>
+    nows.map(({ key, context }, at) => ({
+      key,
+      context,
+      value: utf8(JSON.stringify({ version, ...rowAt(at) }))
+    }))
+  return {
+    name,
+    members: listed.filter(({ user }) => !gone.includes(user)),
+    rounds: [
+      writes(ofTeam, at => ({ user: members[at]?.user, role: members[at]?.role })),
+      writes(ofUsers, at => ({ name, role: members[at]?.role, since: version })),
+      writes(ofAll, () => ({ name, members: listed })),
+      writes(about, () => ({ name, invitations: [] })),
+      sweeps
+    ]
+  }
+}

@@ -1,0 +1,33 @@
+/** The stored state of a data type describes itself, so two states of an entry tell its type. */
+import type { CollectionOptions } from '../../../store/api/collections.ts'
+import type { DataType, DotNode } from '../../../store/api/data-types.ts'
+import type { Json } from '../../../store/api/json.ts'
+import { counter, map, record, register, set } from '../../../store/crdt/data-types.ts'
+import { childOf, decodeStore } from '../../../store/crdt/dot-store.ts'
+import { appKindOf } from '../../data/entries/wrecking.ts'
+
+/** `undefined` unless all are entries of one version. Only the app's `upgrade` relates two. */
+export function inferredOptions(
+  values: readonly Uint8Array[]
+): CollectionOptions<unknown> | undefined {
+  if (!values.every(value => appKindOf(value) === 'entry')) return undefined
+  const stores = values.map(decodeStore)
+  const [version, other] = new Set(stores.map(store => store.version))
+  return other === undefined ? { of: typeOf(stores.map(({ root }) => root)), version } : undefined
+}
+
+/** The first character of a child's name says what it is (`dot-store.ts`). */
+function typeOf(nodes: readonly DotNode[]): DataType<unknown> {
+  const children = nodes.flatMap(node => [...node.children])
+  const ofKind = (kind: string) => children.filter(([name]) => name.startsWith(kind))
+  const fields = [...new Set(ofKind('.').map(([name]) => name))]
+  if (fields.length > 0)
+    return record(
+      Object.fromEntries(
+        fields.map(name => [name.slice(1), typeOf(nodes.map(node => childOf(node, name)))])
+      )
+    )
+  if (ofKind('/').length > 0) return map(typeOf(ofKind('/').map(([, child]) => child)))
+  if (ofKind('+').length > 0) return set<string | number>()
+  return ofKind('#').length > 0 ? counter() : register<Json>(null)
+}

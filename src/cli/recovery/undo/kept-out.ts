@@ -1,0 +1,50 @@
+/** Counts the values of a backup that the cluster does not have after a restore. */
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { readBackup } from '../../../store/sync/device/backup-reader.ts'
+import type { Access } from '../../access/access.ts'
+import { currentKeys } from '../../data/entries/current-items.ts'
+import { valuesOf } from '../../data/entries/entry-format.ts'
+import { bytesOf } from '../../shell/terminal/backup-file.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { lastingValuesOf, siblingsIn } from './saved-data.ts'
+
+/** The library's own keys begin with `@`. It tidies them up all the time, and no user misses them. */
+const isOwn = (key: Uint8Array): boolean => (partsOf(key)?.[0] ?? key)[0] === 0x40
+
+/** `undefined` if the owners cannot be read. A restore needs no quorum, and has succeeded anyway. */
+export async function countKeptOut(
+  access: Access,
+  file: string,
+  onlyUnsent: boolean,
+  terminal: Terminal
+): Promise<number | undefined> {
+  let [keptOut, compared] = [0, 0]
+  try {
+    for await (const { head, entries } of readBackup(bytesOf(file))) {
+      const saved = entries
+        .filter(
+          ({ key, kind }) => !isOwn(key) && (onlyUnsent ? kind === 'unsent' : kind !== 'kept')
+        )
+        .map(({ key, record }) => ({ key, values: lastingValuesOf(siblingsIn(record)) }))
+        .filter(({ values }) => values.length > 0)
+      const keys = saved.map(({ key }) => key)
+      let index = 0
+      for await (const { siblings } of currentKeys(access, keys, {
+        signal: terminal.interrupted
+      })) {
+        const now = valuesOf(siblings)
+        const then = saved[index++]?.values ?? []
+        keptOut += then.filter(value => !now.some(other => equalBytes(other, value))).length
+      }
+      terminal.redraw(`comparing: ${(compared += entries.length)} of about ${head.copies} copies`)
+    }
+    return keptOut
+  } catch (error) {
+    if (isStoreError(error)) return undefined
+    throw error
+  } finally {
+    terminal.redraw('')
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * The files that the entries of a backup name, and that the app's folder or bucket no longer has.
+ *
+ * A deleted file stays deleted: the folder has a mark, and devices remember it. So its bytes come
+ * back under a new path, which the entry then names. That path follows from the old one, so a second
+ * undo finds the file of the first.
+ */
+import { hash as hashOf } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { chown, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import process from 'node:process'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import { isHash, isPath } from '../../../app/files/reference.ts'
+import { moveUploads, type FilesBucket } from '../../../app/server/files-bucket.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { folderStorage, type FileStorage } from '../../../entry/files-server.ts'
+import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
+import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
+import { entriesOf } from '../app-backup/unpack.ts'
+import type { ErasedUsers } from '../../data/entries/erased-users.ts'
+import { reason } from '../../shell/terminal/named-file.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+
+export interface FilePlaces {
+  /** With it, the app's files are there, and only pass through its folder. */
+  readonly bucket?: FilesBucket | undefined
+  /** The folder of the running app. */
+  readonly uploads: string | undefined
+  /** A copy of that folder from the time of the backup. */
+  readonly savedUploads: string | undefined
+  /** For the path of each upload, the archive that has it. */
+  readonly archived: ReadonlyMap<string, string>
+  /** The uploads in the continuous backup. */
+  readonly streamed: ReadonlyMap<string, SavedFile>
+}
+
+export interface Reference {
+  readonly path: string
+  readonly hash: string
+}
+
+export class LostFiles {
+  /** By the path in the backup, what the file will be. */
+  readonly coming: Map<string, Reference> = new Map()
+  /** The paths that cannot be brought back. */
+  readonly missing: Set<string> = new Set()
+  /** The paths that went with the erasure of their user. */
+  readonly erased: Set<string> = new Set()
+  readonly #places: FilePlaces
+  readonly #erasedUsers: ErasedUsers
+  readonly #storage: FileStorage | undefined
+  /** For each file that the bucket has kept, the path under which it was last deleted. */
+  readonly #inTrash = new Map<string, string>()
+
+  constructor(places: FilePlaces, erasedUsers: ErasedUsers) {
+    this.#erasedUsers = erasedUsers
+    this.#places = places
+    this.#storage = places.uploads === undefined ? undefined : folderStorage(places.uploads)
+  }
+
+  /** Notes the lost files that `value` names. Gives the new path of each file that needs one. */
+  async movesIn(value: unknown): Promise<ReadonlyMap<string, string>> {
+    const moves = new Map<string, string>()
+    for (const file of referencesIn(value)) {
+      const path = await this.#pathOf(file)
+      if (path !== file.path) moves.set(file.path, path)
+    }
+    return moves
+  }
+
+  async bringBack(terminal: Terminal): Promise<void> {
+    const { archived, streamed, savedUploads = '', bucket, uploads = '' } = this.#places
+    const paths = [...this.coming.keys()].filter(path => !this.#inTrash.has(path))
+    const total = this.coming.size
+    let done = 0
+    const count = (): void => terminal.redraw(`bringing back: ${++done} of ${total} files`)
+    for (const [saved, { path }] of this.coming) {
+      const deleted = this.#inTrash.get(saved)
+      if (deleted !== undefined) await bucket?.trash.restore(deleted, path).then(count)
+    }
+    const write = async (from: string, bytes: number, body: AsyncIterable<Uint8Array>) => {
+      await this.#write(from, bytes, body)
+      count()
+    }
+    for (const archive of new Set(paths.flatMap(path => archived.get(path) ?? [])))
+      for await (const { header, body } of entriesOf(archive, terminal)) {
+        const path = header.name.slice(appNames.uploads.length + 1)
+        if (this.coming.has(path) && archived.get(path) === archive)
+          await write(path, header.size, body)
+        else await body.pipeTo(new WritableStream())
+      }
+    for (const path of paths.filter(one => !archived.has(one))) {
+      const [saved, file] = [streamed.get(path), join(savedUploads, path)]
+      if (saved !== undefined) await write(path, saved.bytes, saved.read())
+      else await write(path, (await stat(file)).size, createReadStream(file))
+    }
+    if (bucket && paths.length > 0) await moveUploads(uploads, bucket, undefined, () => {})
+  }
+
+  async #pathOf({ path: saved, hash }: Reference): Promise<string> {
+    const { bucket } = this.#places
+    const stored = (bucket ?? this.#storage)?.extended
+    let path = saved
+    while ((await stored?.isDeleted(path)) === true) {
+      if (await bucket?.trash.has(path)) this.#inTrash.set(saved, path)
+      path = `${dirname(path)}/${hashOf('sha256', path).slice(0, 32)}`
+    }
+    if ((await stored?.sizeOf(path)) !== undefined) return path
+    if (await this.#erasedUsers.hadFile(saved)) {
+      this.erased.add(saved)
+      return saved
+    }
+    const canReturn =
+      this.#inTrash.has(saved) || (this.#storage !== undefined && (await this.#isSaved(saved)))
+    if (canReturn) this.coming.set(saved, { path, hash })
+    else this.missing.add(saved)
+    return canReturn ? path : saved
+  }
+
+  async #isSaved(path: string): Promise<boolean> {
+    const { archived, streamed, savedUploads } = this.#places
+    if (archived.has(path) || streamed.has(path)) return true
+    if (savedUploads === undefined) return false
+    return (await unlessMissing(stat(join(savedUploads, path))))?.isFile() === true
+  }
+
+  async #write(from: string, bytes: number, body: AsyncIterable<Uint8Array>): Promise<void> {
+    const [file, upload] = [this.coming.get(from), this.#storage?.upload]
+    if (file === undefined || upload === undefined || !('write' in upload)) return
+    try {
+      await upload.write({ ...file, bytes }, body)
+      await this.#handOver(file.path)
+    } catch (cause) {
+      // Whoever may write an entry may put any hash there, and must not keep the others from coming.
+      if (isStoreError(cause) && cause.code === 'ERR_VALUE_MALFORMED') {
+        this.coming.delete(from)
+        this.missing.add(from)
+        return
+      }
+      const message = `The file ${from} cannot be brought back: ${reason(cause)}. No entry was changed.`
+      throw new StoreError('ERR_IO', message, { cause })
+    }
+  }
+
+  /** After an undo by root, the app must be able to read the file, and to add others beside it. */
+  async #handOver(path: string): Promise<void> {
+    const { uploads = '' } = this.#places
+    if (process.getuid?.() !== 0) return
+    let owner = await stat(uploads)
+    if (owner.uid === 0) owner = await stat(dirname(uploads))
+    const names = path.split('/').map((_, at, all) => join(...all.slice(0, at + 1)))
+    for (const name of [...names, '.drafts', '.'])
+      await chown(join(uploads, name), owner.uid, owner.gid).catch(() => undefined)
+  }
+}
+
+function* referencesIn(value: unknown): Iterable<Reference> {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
+  const { path, hash } = value as Partial<Record<keyof Reference, unknown>>
+  if (typeof path === 'string' && isPath(path) && isHash(hash)) yield { path, hash }
+  else for (const part of Object.values(value)) yield* referencesIn(part)
+}

@@ -1,0 +1,230 @@
+/**
+ * Compares a backup with what the cluster has now, and makes the writes that lead back. Each has the
+ * context of this comparison, so what a user writes after it is not replaced unseen.
+ */
+import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { documentOf, logOf } from '../../../dynamo/core/document-log.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
+import type { GetOptions } from '../../../store/api/requests.ts'
+import { decodeUtf8 } from '../../../store/support/escape.ts'
+import { isKeyOfRights } from '../../../store/support/rights-keys.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { Access } from '../../access/access.ts'
+import { currentItems, currentKeys, type Current } from '../../data/entries/current-items.ts'
+import type { ErasedUsers } from '../../data/entries/erased-users.ts'
+import {
+  EntryFormat,
+  entryNameOf,
+  valuesOf,
+  type Siblings
+} from '../../data/entries/entry-format.ts'
+import type { KeyFormats } from '../../data/entries/key-formats.ts'
+import { usageError } from '../../shell/invocation/arguments.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { returningTeam, type ReturningTeam } from './deleted-team.ts'
+import { inferredOptions } from './inferred-type.ts'
+import type { LostFiles } from './lost-files.ts'
+import { lastingValuesOf, listOf, siblingsIn, type SavedData } from './saved-data.ts'
+
+export interface Change {
+  readonly key: Uint8Array
+  readonly kind: 'bring back' | 'change' | 'delete'
+  /** As people read them. `undefined` where there is no value. */
+  readonly before: unknown
+  readonly after: unknown
+  readonly writes: readonly KeyWrite[]
+}
+
+export interface Plan {
+  readonly changes: Change[]
+  /** The edits of the documents that come back. */
+  readonly logWrites: KeyWrite[]
+  readonly team: ReturningTeam | undefined
+  unchanged: number
+  /** Shared documents that exist. Their editors would send all later edits again. */
+  documentsLeft: number
+  /** Entries that went with the erasure of their user. */
+  erased: number
+}
+
+export interface Planning {
+  readonly access: Access
+  readonly options: GetOptions
+  readonly terminal: Terminal
+  readonly formats: KeyFormats
+  readonly saved: SavedData
+  readonly files: LostFiles
+  readonly erased: ErasedUsers
+  /** The one key that is meant, if no more are. */
+  readonly key: Uint8Array | undefined
+  readonly team: string | undefined
+  readonly hasKey: (key: Uint8Array) => boolean
+  readonly onlyDeleted: boolean
+}
+
+const keysPerRedraw = 100
+
+export async function planUndo(planning: Planning): Promise<Plan> {
+  const { access, options, saved, terminal } = planning
+  const team =
+    planning.team === undefined ? undefined : await returningTeam(planning.team, planning)
+  const plan: Plan = { changes: [], logWrites: [], team, unchanged: 0, documentsLeft: 0, erased: 0 }
+  const logs = logsIn(saved)
+  const logOfKey = (key: Uint8Array) => logs.get(decodeUtf8(logOf(key)))
+  let compared = 0
+  for await (const now of currentOf(planning, key => logOfKey(key) !== undefined)) {
+    mustBeAppData(now.key)
+    if (compared++ % keysPerRedraw === 0)
+      terminal.redraw(`comparing: ${compared} of about ${saved.records.size} entries`)
+    const log = logs.size === 0 ? undefined : logOfKey(now.key)
+    const exists = valuesOf(now.siblings).length > 0
+    if (exists && log !== undefined) plan.documentsLeft++
+    if (exists && (log !== undefined || planning.onlyDeleted)) continue
+    if (!exists && (await isErased(planning, now.key))) {
+      plan.erased++
+      continue
+    }
+    const change = await changeOf(planning, now)
+    if (change === undefined) {
+      if (exists) plan.unchanged++
+      continue
+    }
+    plan.changes.push(change)
+    for await (const item of currentKeys(access, log ?? [], options))
+      if (valuesOf(item.siblings).length === 0)
+        plan.logWrites.push(...((await changeOf(planning, item))?.writes ?? []))
+  }
+  return plan
+}
+
+/** An old row would give a removed member her place again, and `renew` needs each note of a device. */
+function mustBeAppData(key: Uint8Array): void {
+  if (isKeyOfRights(key) || /^@(devices:|restored$)/.test(toMapKey(partsOf(key)?.[0] ?? key)))
+    throw usageError(
+      "An undo does not change members, invitations, tickets or erased users. Use the app's calls for that, or --team for a team that was deleted. Nothing was changed."
+    )
+}
+
+/** The keys of the edits of shared documents, by their lists. */
+function logsIn(saved: SavedData): ReadonlyMap<string | undefined, readonly Uint8Array[]> {
+  const logs = new Map<string | undefined, Uint8Array[]>()
+  for (const { key } of saved.records.values()) {
+    if (documentOf(key) === undefined) continue
+    const log = logs.get(listOf(key)) ?? []
+    logs.set(listOf(key), log)
+    log.push(key)
+  }
+  return logs
+}
+
+async function isErased({ saved, erased }: Planning, key: Uint8Array): Promise<boolean> {
+  const record = saved.records.get(toMapKey(key))?.record
+  if (record === undefined || valuesOf(siblingsIn(record)).length === 0) return false
+  return (await erased.had([key])).includes(true)
+}
+
+/** Each key of the backup, and each that has been added to one of its lists. */
+async function* currentOf(
+  { access, options, saved, key, hasKey }: Planning,
+  isDocument: (key: Uint8Array) => boolean
+): AsyncIterable<Current> {
+  if (key !== undefined) {
+    yield* currentKeys(access, [key], options)
+    return
+  }
+  const left = new Map(saved.records)
+  for (const list of saved.wholeLists)
+    for await (const now of currentItems(access, list, options)) {
+      if (!hasKey(now.key) || documentOf(now.key) !== undefined) continue
+      if (!left.delete(toMapKey(now.key))) saved.hold(valuesOf(now.siblings)[0]?.length ?? 0)
+      yield now
+    }
+  const keys = [...left.values()]
+    .map(copy => copy.key)
+    .filter(hasKey)
+    .filter(one => (partsOf(one) === undefined ? isDocument(one) : documentOf(one) === undefined))
+  yield* currentKeys(access, keys, options)
+}
+
+async function changeOf(planning: Planning, now: Current): Promise<Change | undefined> {
+  const { key, context } = now
+  const record = planning.saved.records.get(toMapKey(key))?.record
+  const then = record === undefined ? [] : siblingsIn(record)
+  const [wanted, present] = [lastingValuesOf(then), valuesOf(now.siblings)]
+  if (wanted.length === 0 && (present.length === 0 || valuesOf(then).length > 0)) return undefined
+  const format = formatOf(planning, key, then, now.siblings)
+  const before = planning.formats.shown(key, now.siblings, format)
+  if (wanted.length === 0) {
+    const writes = [{ key, context, value: undefined }]
+    return { key, kind: 'delete', before, after: undefined, writes }
+  }
+  const saved = planning.formats.shown(key, then, format)
+  const moves = await planning.files.movesIn(saved)
+  if (moves.size === 0 && areSame(wanted, present)) return undefined
+  const after =
+    moves.size === 0 ? saved : (JSON.parse(moved(JSON.stringify(saved), moves)) as unknown)
+  const values =
+    format !== undefined && (format.type !== undefined || moves.size > 0)
+      ? edited(format, then, now.siblings, after)
+      : plainValues(then, moves)
+  if (values.length === 0 || areSame(values, present)) return undefined
+  const expiresAt = keptExpiryMs(then) || undefined
+  const writes = values.map(value => ({ key, context, value, expiresAt }))
+  return { key, kind: present.length === 0 ? 'bring back' : 'change', before, after, writes }
+}
+
+/** `undefined` where only the bytes of the backup can be put back. */
+function formatOf(
+  { formats }: Planning,
+  key: Uint8Array,
+  then: Siblings,
+  now: Siblings
+): EntryFormat | undefined {
+  const name = entryNameOf(key)
+  if (name === undefined) return undefined
+  const format = formats.of(key)
+  if (format !== undefined && format.read(then).error === undefined) return format
+  const inferred = inferredOptions(valuesOf([...then, ...now]))
+  return inferred && new EntryFormat(inferred, formats.cluster, name)
+}
+
+/**
+ * Ben is offline with the wrong amount, and ticks the entry off. The bytes of the backup would lose
+ * to that amount, which is newer. So an entry that exists is edited back. One that was deleted gets
+ * its old state, so that Ben's counts are not added to a copy of themselves.
+ */
+function edited(
+  format: EntryFormat,
+  then: Siblings,
+  now: Siblings,
+  value: unknown
+): readonly Uint8Array[] {
+  const readable = now.filter(
+    sibling => sibling.value !== undefined && format.read([sibling]).error === undefined
+  )
+  const base = readable.length === 0 ? then : readable
+  const isWhole = readable.length > 0 && readable.length === valuesOf(now).length
+  try {
+    const bytes = format.edit(base, value) ?? (isWhole ? undefined : format.merge(base))
+    return bytes === undefined ? [] : [bytes]
+  } catch {
+    // The edit would be too large, the siblings cannot be read together, or the app's codec throws.
+    return valuesOf(then)
+  }
+}
+
+/** The oldest first, so that the same one is the last write. */
+function plainValues(then: Siblings, moves: ReadonlyMap<string, string>): readonly Uint8Array[] {
+  return valuesOf(then.toSorted((one, other) => one.hybridTime - other.hybridTime)).map(value => {
+    const text = moves.size === 0 ? undefined : decodeUtf8(value)
+    return text === undefined ? value : utf8(moved(text, moves))
+  })
+}
+
+const moved = (text: string, moves: ReadonlyMap<string, string>): string =>
+  [...moves].reduce((result, [from, to]) => result.replaceAll(from, to), text)
+
+const areSame = (some: readonly Uint8Array[], others: readonly Uint8Array[]): boolean =>
+  some.length === others.length && some.every(one => others.some(other => equalBytes(one, other)))

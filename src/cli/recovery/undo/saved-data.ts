@@ -1,0 +1,183 @@
+/** Reads the selected keys out of backups: those of servers, and the archives of apps. */
+import { getHeapStatistics } from 'node:v8'
+import { aboutId } from '../../../app/members/stored.ts'
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import { mergeHeld } from '../../../dynamo/core/versions/held-records.ts'
+import { isAtHand } from '../../../dynamo/core/versions/record-values.ts'
+import {
+  emptyRecord,
+  maximalSiblings,
+  valueBytes,
+  type StoredRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
+import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
+import type { Found } from '../../../platforms/nodejs/backup/restoring.ts'
+import { readBackup } from '../../../store/sync/device/backup-reader.ts'
+import { decodeUtf8 } from '../../../store/support/escape.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { damaged, entriesOf, noAppError } from '../app-backup/unpack.ts'
+import { valuesOf, type Siblings } from '../../data/entries/entry-format.ts'
+import { bytesOf, isOfApp } from '../../shell/terminal/backup-file.ts'
+import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { newestRowOf, teamRowOf } from '../../data/entries/team-rows.ts'
+
+/** An undo shows all its changes before it makes one, so it holds them in memory. */
+const memoryBytesMax = Math.min(1024 * 1024 * 1024, getHeapStatistics().heap_size_limit / 2)
+const bytesPerKey = 4096
+const namesakesMax = 20
+
+export interface Wanted {
+  readonly cluster: string
+  /** The team whose members are wanted too. */
+  readonly team: string | undefined
+  /** The list that was named, which may be a collection that has only groups. */
+  readonly list?: string | undefined
+  readonly hasKey: (key: Uint8Array) => boolean
+  readonly hasList: (list: string) => boolean
+}
+
+export class SavedData {
+  readonly records: Map<string, { readonly key: Uint8Array; readonly record: StoredRecord }> =
+    new Map()
+  /**
+   * The lists that a backup has as their owner. A list lies in one partition, so what the backup
+   * lacks of these was not there. Any other list may just have been on another server.
+   */
+  readonly wholeLists: Set<string> = new Set()
+  /** For the path of each upload, the archive that has it. */
+  readonly uploads: Map<string, string> = new Map()
+  /** The uploads in the continuous backup, by their paths. */
+  readonly streamed: Map<string, SavedFile> = new Map()
+  /** An operator may know a deleted team only by its name. */
+  readonly teamsOfThatName: Set<string> = new Set()
+  /** One of the groups below the list that was named. */
+  group: string | undefined
+  /** Of the newest backup. */
+  takenAtMs = 0
+  readonly #wanted: Wanted
+  readonly #terminal: Terminal
+  #bytes = 0
+
+  constructor(wanted: Wanted, terminal: Terminal) {
+    this.#wanted = wanted
+    this.#terminal = terminal
+  }
+
+  /** Checks all of the file. */
+  async read(file: string): Promise<void> {
+    try {
+      await ((await isOfApp(file)) ? this.#readArchive(file) : this.#readStore(bytesOf(file)))
+    } finally {
+      this.#terminal.redraw('')
+    }
+  }
+
+  async readMoment(found: Found): Promise<void> {
+    const { cluster, moment } = found
+    await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
+      this.#terminal.redraw('')
+    )
+    for (const [name, file] of found.files())
+      if (name.startsWith(`${appNames.uploads}/`))
+        this.streamed.set(name.slice(appNames.uploads.length + 1), file)
+  }
+
+  /** Counts one more key towards the bound. */
+  hold(bytes: number): void {
+    if ((this.#bytes += bytesPerKey + 3 * bytes) <= memoryBytesMax) return
+    throw new StoreError(
+      'ERR_BATCH_TOO_LARGE',
+      'That is too much for one undo. Take a list at a time, or a part of it with --from and --to. Nothing was changed.'
+    )
+  }
+
+  async #readArchive(file: string): Promise<void> {
+    let isOfAnApp = false
+    try {
+      for await (const { header, body } of entriesOf(file, this.#terminal)) {
+        isOfAnApp ||= header.name === appNames.label
+        if (header.name === appNames.restored) await this.#readStore(body)
+        else await body.pipeTo(new WritableStream())
+        if (header.name.startsWith(`${appNames.uploads}/`))
+          this.uploads.set(header.name.slice(appNames.uploads.length + 1), file)
+      }
+    } catch (error) {
+      throw isStoreError(error) ? error : damaged(file, reasonOf(error))
+    }
+    if (!isOfAnApp) throw noAppError(file)
+  }
+
+  async #readStore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { cluster, hasKey, hasList, list: named } = this.#wanted
+    let copies = 0
+    for await (const { head, entries } of readBackup(chunks)) {
+      if (this.#terminal.interrupted.aborted)
+        throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
+      if (head.cluster !== cluster)
+        throw new StoreError(
+          'ERR_STORE_CLUSTER',
+          `The backup is of the cluster ${JSON.stringify(head.cluster)}, and this one is ${JSON.stringify(cluster)}. Nothing was changed.`
+        )
+      this.takenAtMs = Math.max(this.takenAtMs, head.wallMs)
+      for (const { key, kind, record } of entries) {
+        const list = kind === 'replica' ? listOf(key) : undefined
+        if (list !== undefined && hasList(list)) this.wholeLists.add(list)
+        if (named !== undefined && list?.startsWith(`${named}:`) === true) this.group ??= list
+        // A kept copy may be much older than the backup.
+        if (kind !== 'kept' && (hasKey(key) || this.#isOfMembers(key, record)))
+          this.#add(key, record)
+      }
+      const total = head.copies > 0 ? ` of about ${head.copies}` : ''
+      this.#terminal.redraw(`reading: ${(copies += entries.length)}${total} copies`)
+    }
+  }
+
+  #isOfMembers(key: Uint8Array, record: StoredRecord): boolean {
+    const { team } = this.#wanted
+    const [id, row] = (team !== undefined && teamRowOf(key)) || []
+    const isNamed = row === aboutId && newestRowOf(siblingsIn(record))?.name === team
+    if (id !== undefined && isNamed && this.teamsOfThatName.size < namesakesMax)
+      this.teamsOfThatName.add(id)
+    return id !== undefined && id === team
+  }
+
+  #add(key: Uint8Array, record: StoredRecord): void {
+    const name = toMapKey(key)
+    const held = this.records.get(name)?.record ?? emptyRecord
+    if (held === emptyRecord) this.hold(valueBytes(record))
+    this.records.set(name, { key, record: mergeHeld(held, record) ?? held })
+  }
+}
+
+export function listOf(key: Uint8Array): string | undefined {
+  const [list] = partsOf(key) ?? []
+  return list && decodeUtf8(list)
+}
+
+/** The last part of a large copy has only the sizes of its values. Those are left out. */
+export function siblingsIn(record: StoredRecord): Siblings {
+  return maximalSiblings(record)
+    .filter(isAtHand)
+    .map(({ value, dot, request, wallTime, expiresAtMs }) => ({
+      value,
+      text: undefined,
+      writer: undefined,
+      writerReplica: '',
+      wallTimeMs: wallTimeMs(wallTime),
+      hybridTime: wallTime,
+      expiresAt: expiresAtMs,
+      requestId: request,
+      dot: formatDot(dot)
+    }))
+}
+
+/** None if they have expired since. */
+export function lastingValuesOf(siblings: Siblings): readonly Uint8Array[] {
+  return (keptExpiryMs(siblings) || Infinity) > Date.now() ? valuesOf(siblings) : []
+}

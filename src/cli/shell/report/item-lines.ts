@@ -1,0 +1,48 @@
+/** The items of a list for people and for programs, with a collection's entries as their values. */
+import { toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { counted } from '../../../dynamo/core/text/counted.ts'
+import type { SiblingInfo } from '../../../store/api/requests.ts'
+import {
+  readableValues,
+  type ReadableValue
+} from '../../../store/peer/operations/readable-values.ts'
+import type { ListItem } from '../../../platforms/nodejs/control/list-pages.ts'
+import { decodeUtf8, keyText, printable } from '../../../store/support/escape.ts'
+
+/**
+ * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.
+ */
+export function itemLines({ item, siblings }: ListItem, mark = ''): string {
+  const values = readableIn(siblings)
+  const note = (index: number): string =>
+    values.length > 1 ? `(sibling ${index + 1} of ${values.length}) ` : ''
+  return values
+    .map((value, index) => `${mark}${keyText(item)}  ${note(index)}${printable(valueText(value))}`)
+    .join('\n')
+}
+
+/** An item as plain data for `--json`. One that was deleted has no values. */
+export function itemJson({ item, siblings, context }: ListItem): object {
+  const text = decodeUtf8(item)
+  const values = readableIn(siblings).map(({ value, ...rest }) =>
+    value instanceof Uint8Array
+      ? { ...rest, base64: Buffer.from(value).toString('base64') }
+      : { ...rest, value }
+  )
+  return {
+    ...(text === undefined ? { hex: toHex(item) } : { item: text }),
+    values,
+    context: toBase64Url(context)
+  }
+}
+
+export function readableIn(siblings: readonly SiblingInfo[]): readonly ReadableValue[] {
+  return readableValues(siblings.flatMap(({ value }) => (value === undefined ? [] : [value])))
+}
+
+function valueText(readable: ReadableValue): string {
+  if (readable.kind === 'text') return readable.value
+  if (readable.kind === 'encrypted') return `(encrypted with the key ${readable.keyId})`
+  if (readable.kind === 'bytes') return `(${counted(readable.value.length, 'byte')}, not text)`
+  return JSON.stringify(readable.value)
+}

@@ -1,0 +1,69 @@
+/**
+ * Diagnostics of a peer on standard error: warnings, each once and not at every new attempt; the
+ * rest with --verbose. Standard output stays for results.
+ */
+import { commandWords } from '../outcome/command-words.ts'
+import { printable, printableJson } from '../../../store/support/escape.ts'
+import { shortPeer } from './short-peer.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+type Details = Readonly<Record<string, unknown>>
+
+/** What a peer calls with its diagnostics; the `logger` option of `createPeer`. */
+export interface TerminalLogger {
+  debug(message: string, details?: Details): void
+  info(message: string, details?: Details): void
+  warn(message: string, details?: Details): void
+}
+
+/** Where warnings go; the default is a line on standard error. */
+export type TellWarning = (text: string, message: string, details: Details) => void
+
+/**
+ * Different warnings that are remembered; past it the oldest is forgotten, and may be printed
+ * again.
+ */
+const warningsMax = 256
+
+export function terminalLogger(
+  terminal: Terminal,
+  isVerbose: boolean,
+  tell: TellWarning = text => terminal.note(text)
+): TerminalLogger {
+  if (isVerbose) {
+    const write =
+      (level: string) =>
+      (message: string, details?: Details): void =>
+        terminal.note(
+          `${level}: ${printable(message)}${details === undefined ? '' : ` ${printableJson(details)}`}`
+        )
+    return { debug: write('debug'), info: write('info'), warn: write('warning') }
+  }
+  const told = new Set<string>()
+  const quiet = (): void => {}
+  const warn = (message: string, details: Details = {}): void => {
+    const text = warningText(message, details)
+    if (told.has(text)) return
+    const [oldest] = told
+    if (told.size >= warningsMax && oldest !== undefined) told.delete(oldest)
+    told.add(text)
+    tell(text, message, details)
+  }
+  return { debug: quiet, info: quiet, warn }
+}
+
+/** The text of a warning: its error message if it has one, otherwise its details. */
+function warningText(message: string, { peer, code, ...details }: Details): string {
+  const from = typeof peer === 'string' ? ` (${shortPeer(peer)})` : ''
+  if (typeof details['message'] === 'string')
+    return `warning: ${printable(commandWords(details['message']))}${typeof code === 'string' ? ` [${code}]` : ''}${printable(from)}`
+  const rest = Object.entries(details)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) =>
+      typeof value === 'string' ? value : `${name} ${JSON.stringify(value)}`
+    )
+  const parts = [message, code, rest.join(', ')].filter(
+    part => typeof part === 'string' && part !== ''
+  )
+  return `warning: ${printable(parts.join(': '))}${printable(from)}`
+}

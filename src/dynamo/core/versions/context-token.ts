@@ -1,0 +1,153 @@
+/**
+ * The context as callers hold it: an opaque token, bound to one key of one cluster. Any token that
+ * `get` or `put` did not return is rejected, because a wrong context would silently erase unread
+ * values.
+ *
+ *     version (1) | cluster tag (4) | key tag (4) | context and latest writes | MAC (16) | CRC-32 of all before (4)
+ *
+ * The first byte and the last four are the same in every version. The CRC separates accident from
+ * error: bytes that were cut or altered are *malformed*; intact bytes that belong to another
+ * version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over key and
+ * token under a key derived from the cluster's secret. In an open cluster that key follows from the
+ * cluster's name, and the MAC is only a longer checksum: anyone can forge a context there. Tokens
+ * are not encrypted.
+ *
+ * Tokens of the first format have the same version byte, and differ in their context
+ * (`dynamo/core/versions/earlier-releases/first-format.ts`).
+ * One that was read from a collection's entry is bound to the plain key that
+ * the entry had then, and holds for both keys.
+ */
+import { equalBytes, fromBase64Url } from '../bytes/bytes.ts'
+import { encodeUtf8, Reader } from '../bytes/codec.ts'
+import { crc32 } from '../bytes/crc32.ts'
+import { isStoreError, StoreError } from '../errors.ts'
+import { hmacSha256 } from '../bytes/hmac.ts'
+import { contextTokenBytesMax } from '../limits.ts'
+import { plainKeyOf, readFirstContext } from './earlier-releases/first-format.ts'
+import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'
+import { readSeen } from './record-codec.ts'
+import { VERSION, MAC_BYTES, type ContextSeal, sealWithKey, macOf } from './context-seal.ts'
+
+const HEAD_BYTES = 9
+const CRC_BYTES = 4
+const OVERHEAD_BYTES: number = HEAD_BYTES + MAC_BYTES + CRC_BYTES
+const READ_AGAIN = 'Read again to get a fresh context.'
+
+/**
+ * The seal of a cluster.
+ *
+ * @param secret the cluster's secret, shared by all its peers. @default none: an open cluster
+ */
+export function contextSeal(cluster: string, secret?: Uint8Array): ContextSeal {
+  const label = encodeUtf8(
+    `dynamesh context of ${secret === undefined ? 'open' : 'secret'} cluster ${cluster}`
+  )
+  const key = hmacSha256(secret ?? label, label)
+  return sealWithKey(cluster, crc32(hmacSha256(key, label)), key)
+}
+
+/**
+ * The context in a token (bytes or their base64url text); `undefined` and `null` mean "I have read
+ * nothing".
+ *
+ * @throws `ERR_CONTEXT_MALFORMED` when it was cut, altered or made up; `ERR_CONTEXT_FOREIGN` when
+ * it is of another key, cluster or format version; `ERR_CONTEXT_TOO_LARGE` when it exceeds the
+ * limits
+ */
+export function openContext(
+  seal: ContextSeal,
+  key: Uint8Array,
+  token: Uint8Array | string | undefined | null
+): Seen {
+  if (token === undefined || token === null) return nothingSeen
+  const body = intactBody(tokenBytes(token))
+  if (body[0] !== VERSION) throw foreign(`format version ${body[0]} instead of ${VERSION}`)
+  const sealer = [seal, ...(seal.others ?? [])].find(({ tag }) => uint32At(body, 1) === tag)
+  // Anybody can make the token of a cluster without a secret, so it does not count once there is
+  // one.
+  if (sealer === undefined)
+    throw foreign(
+      uint32At(body, 1) === contextSeal(seal.cluster).tag
+        ? 'this cluster without its secret'
+        : 'another cluster'
+    )
+  const sealedKey = uint32At(body, 5) === crc32(key) ? key : plainKeyOf(key)
+  if (sealedKey === undefined || uint32At(body, 5) !== crc32(sealedKey))
+    throw foreign('another key')
+  const sealed = body.subarray(0, -MAC_BYTES)
+  if (!equalBytes(body.subarray(-MAC_BYTES), macOf(sealer, sealedKey, sealed))) throw malformed()
+  if (sealedKey === key) return parsedContext(sealed)
+  const seen = firstFormatContext(sealed)
+  if (seen === undefined) throw foreign('another key')
+  return seen
+}
+
+function tokenBytes(token: Uint8Array | string): Uint8Array {
+  if (token.length > contextTokenBytesMax * 2) throw tooLarge()
+  const bytes: unknown = typeof token === 'string' ? fromBase64Url(token) : token
+  if (!(bytes instanceof Uint8Array)) throw malformed()
+  if (bytes.length > contextTokenBytesMax) throw tooLarge()
+  return bytes
+}
+
+/** The token without its CRC, which must be right. */
+function intactBody(bytes: Uint8Array): Uint8Array {
+  if (bytes.length < OVERHEAD_BYTES) throw malformed()
+  const body = bytes.subarray(0, -CRC_BYTES)
+  if (crc32(body) !== uint32At(bytes, body.length)) throw malformed()
+  return body
+}
+
+/**
+ * The MAC is valid, so a parse error means that an implementation with other limits sealed the
+ * token.
+ */
+function parsedContext(sealed: Uint8Array): Seen {
+  try {
+    return readSeen(new Reader(sealed, HEAD_BYTES))
+  } catch (error) {
+    const seen = firstFormatContext(sealed)
+    if (seen !== undefined) return seen
+    // A counter past 2^53 - 1 does not fit a varint of ours.
+    if (isStoreError(error) && error.code === 'ERR_WIRE_BAD_VARINT') throw tooLarge(error)
+    throw malformed(error)
+  }
+}
+
+/** `undefined` for any other: no bytes are a context in both formats. */
+function firstFormatContext(sealed: Uint8Array): Seen | undefined {
+  try {
+    return { context: readFirstContext(new Reader(sealed, HEAD_BYTES)), writes: nothingSuperseded }
+  } catch (error) {
+    if (isStoreError(error)) return undefined
+    throw error
+  }
+}
+
+function uint32At(bytes: Uint8Array, offset: number): number {
+  const byte = (index: number): number => bytes[offset + index] as number
+  return ((byte(0) << 24) | (byte(1) << 16) | (byte(2) << 8) | byte(3)) >>> 0
+}
+
+function malformed(cause?: unknown): StoreError {
+  return new StoreError(
+    'ERR_CONTEXT_MALFORMED',
+    'The context is not what a get or put returned: it was cut short, altered or made up. ' +
+      READ_AGAIN,
+    { cause }
+  )
+}
+
+function foreign(what: string): StoreError {
+  return new StoreError('ERR_CONTEXT_FOREIGN', `The context is of ${what}. ${READ_AGAIN}`)
+}
+
+function tooLarge(cause?: unknown): StoreError {
+  return new StoreError(
+    'ERR_CONTEXT_TOO_LARGE',
+    `The context is larger than the limits allow. ${READ_AGAIN}`,
+    {
+      cause
+    }
+  )
+}

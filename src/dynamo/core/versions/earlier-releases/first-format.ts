@@ -1,0 +1,51 @@
+/**
+ * What outlives the first stored format, and so cannot be left to its migration: the contexts in
+ * tokens that applications have kept, and the two keys of a collection's entry. That was the plain
+ * key `cart:42` then, and is `['cart', '42']` now.
+ */
+import { concatBytes } from '../../bytes/bytes.ts'
+import type { Reader } from '../../bytes/codec.ts'
+import { partsOf } from '../../ring/two-part-key.ts'
+import { highestStamp, withDots, type CausalContext } from '../causal-context.ts'
+import { dotBytesMax, readDot } from '../context-codec.ts'
+import type { Dot } from '../dot.ts'
+import { vectorOf } from '../version-vector.ts'
+
+const REPEATED_DOTS = [1, 2] as const
+/** The stamp of a key's first write. */
+const STAMP = 1
+export const COLON = 0x3a
+
+/**
+ * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. It has
+ * no stamps. All actors get the same one, so replicas that hold the same events still have equal
+ * contexts.
+ *
+ * @throws `ERR_WIRE_*` when the bytes are not such a context
+ */
+export function readFirstContext(reader: Reader): CausalContext {
+  const [entries, loose]: [Dot[], Dot[]] = [[], []]
+  for (let field = reader.field(REPEATED_DOTS); field !== 0; field = reader.field(REPEATED_DOTS)) {
+    if (field > 2) reader.unknown(field)
+    const dots = field === 1 ? entries : loose
+    dots.push(readDot(reader.message(dotBytesMax)))
+  }
+  const vector = vectorOf(entries.map(({ actor, counter }) => [actor, { counter, stamp: STAMP }]))
+  return withDots({ vector, loose: [] }, loose, STAMP)
+}
+
+/** The plain key that an entry had in the first format, if it can have had one. */
+export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
+  const parts = partsOf(entryKey)
+  return parts === undefined || parts[0].includes(COLON)
+    ? undefined
+    : concatBytes(parts[0], Uint8Array.of(COLON), parts[1])
+}
+
+/**
+ * True for the context of an entry that a migration has copied from its plain key, and that nobody
+ * has written since.
+ */
+export function isCopiedEntry(context: CausalContext): boolean {
+  return context.vector.size > 0 && highestStamp(context) === 0
+}

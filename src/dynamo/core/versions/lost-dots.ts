@@ -1,0 +1,78 @@
+/**
+ * Keeps the causal order of writes that a restore has lost. Ada adds tea to a cart, Ben takes it out,
+ * and Cleo adds milk. Their devices send the three writes again, in any order, and each gets a new
+ * dot. Cleo's write must still supersede Ada's, or the tea is back. But her context has only the lost
+ * dots, which no owner takes from a client (`dynamo/protocol/access/client-writes.ts`).
+ *
+ * So two kinds of names travel among the superseded writes, which peers of every release store and
+ * pass on. Each is a mark, the checksum of an actor, a counter, and eight further digits:
+ *
+ * - The *former dot* of a write that is sent again. It ends in the checksum of that write's request.
+ * - A *watermark*: the writer had seen all dots of the actor up to the counter.
+ */
+import { wordAsHex } from '../bytes/bytes.ts'
+import { encodeUtf8 } from '../bytes/codec.ts'
+import { crc32 } from '../bytes/crc32.ts'
+import { writerOf, type RequestId } from '../identifiers.ts'
+import { covers, type CausalContext } from './causal-context.ts'
+import type { Dot } from './dot.ts'
+import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
+import { isSeries } from './series.ts'
+
+/** "form" and "lost" in ASCII. */
+const marks = { formerDot: '666f726d', watermark: '6c6f7374' } as const
+
+const checksumOf = (text: string): string => wordAsHex(crc32(encodeUtf8(text)))
+const digitsOf = ({ actor, counter }: Dot): string => checksumOf(actor) + wordAsHex(counter >>> 0)
+const actorIn = (name: RequestId): string => name.slice(8, 16)
+const counterIn = (name: RequestId): number => Number.parseInt(name.slice(16, 24), 16)
+
+export const nameOfFormerDot = (request: RequestId, dot: Dot): RequestId =>
+  (marks.formerDot + digitsOf(dot) + checksumOf(request)) as RequestId
+
+export const nameOfWatermark = (last: Dot): RequestId =>
+  (marks.watermark + digitsOf(last) + marks.watermark) as RequestId
+
+/** The name of the former dot of this request, if it is among these names. */
+export function formerDotAmong(
+  names: readonly SupersededWrite[],
+  request: RequestId
+): SupersededWrite | undefined {
+  return names.find(
+    ({ request: name }) => name.startsWith(marks.formerDot) && name.endsWith(checksumOf(request))
+  )
+}
+
+/** True if the record's writers had seen this lost dot, or the former dot of this name. */
+export function isUnderWatermark({ siblings }: StoredRecord, lost: Dot | RequestId): boolean {
+  return siblings.some(({ superseded }) =>
+    superseded.some(({ request: watermark }) => {
+      if (!watermark.startsWith(marks.watermark) || !watermark.endsWith(marks.watermark))
+        return false
+      const name = typeof lost === 'string' ? lost : nameOfWatermark(lost)
+      return actorIn(name) === actorIn(watermark) && counterIn(name) <= counterIn(watermark)
+    })
+  )
+}
+
+/** The siblings that were sent again, and whose lost former dots the context covers. */
+export function resentSiblingsIn(record: StoredRecord, context: CausalContext): readonly Sibling[] {
+  return record.siblings.filter(({ superseded, request }) => {
+    const name = formerDotAmong(superseded, request)?.request
+    const actor =
+      name && [...context.vector.keys()].find(each => checksumOf(each) === actorIn(name))
+    const dot = name && actor && { actor, counter: counterIn(name) }
+    return dot !== undefined && covers(context, dot) && !covers(record.context, dot)
+  })
+}
+
+/** The writes of others that the writer of the request `own` has seen, latest first. */
+export function writesOfOthers(
+  { context, writes }: Seen,
+  own: RequestId
+): readonly SupersededWrite[] {
+  return writes.filter(({ request, dot }) => {
+    const isWrite = !isSeries(request) && !request.startsWith(marks.formerDot)
+    return isWrite && writerOf(request) !== writerOf(own) && covers(context, dot)
+  })
+}

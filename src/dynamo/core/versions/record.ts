@@ -1,0 +1,338 @@
+/**
+ * What a replica stores for a key: the values that nobody has superseded yet, and the set of all
+ * write events it knows of (dotted version vector sets: Preguiça et al. 2012, Almeida et al. 2014;
+ * the paper, section 4.4).
+ *
+ * The whole conflict logic is two rules. A **put** with a context drops the siblings that the
+ * context covers and adds one sibling under a new dot. A **merge** keeps a sibling that both sides
+ * have, or that the other side has never heard of: an event that a side knows but no longer holds
+ * was superseded there. So a put is a merge, too: with the write alone and what its writer had
+ * seen.
+ *
+ * After each merge the context forgets its least recently active actors (`truncated`). That drops
+ * no current value, and replicas converge in any order of exchange. But a replica that missed more
+ * than 64 writes, each by a different actor, brings its stale value back as a sibling. With half of
+ * all messages lost that happens once in 2^64 writes; in practice, only to a replica that was cut
+ * off (`truncation.test.ts`).
+ *
+ * **Retries.** A request that two coordinators carried out has two dots, which no context relates.
+ * So each sibling lists the latest requests that it superseded ({@link Sibling.superseded}), and
+ * the coordinator of a retry looks there ({@link writeOf}). Two coordinators that cannot reach each
+ * other still write it twice. It is then shown once, or not at all if a value superseded it
+ * ({@link maximalSiblings}). Merging ignores this: the second dot stays stored until the next put
+ * drops both. A writer also lists the requests that it has seen ({@link Seen}), because the
+ * coordinator may hold neither dot, or only the other one.
+ */
+import { compareBytes } from '../bytes/bytes.ts'
+import {
+  covers,
+  emptyContext,
+  equalContexts,
+  joinContexts,
+  truncated,
+  type CausalContext
+} from './causal-context.ts'
+import { compareDots, type Dot } from './dot.ts'
+import type { RequestId } from '../identifiers.ts'
+import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
+
+/**
+ * The size of a value that is not in memory: it has a row of its own on the disk, or another peer
+ * has it.
+ */
+export interface ValueSize {
+  readonly length: number
+}
+
+/** One of the concurrent values of a key. */
+export interface Sibling<Value extends ValueSize = ValueSize> {
+  /** The event that wrote it. */
+  readonly dot: Dot
+  /** The request that wrote it, the same over all retries. */
+  readonly request: RequestId
+  /** Hybrid time of the write (`hybrid-clock.ts`); it does not affect causality. */
+  readonly wallTime: number
+  /**
+   * Cluster time of the write in milliseconds (`dynamo/protocol/membership/cluster-time.ts`): how old a
+   * delete is. 0 where its peer was cut off.
+   */
+  readonly clusterMs: number
+  /**
+   * Wall time at which an owner deletes the value (`store/engine/driver/expiry.ts`). That delete has it
+   * too.
+   */
+  readonly expiresAtMs?: number
+  /** The value, or `undefined` for a tombstone: a delete. */
+  readonly value: Value | undefined
+  /**
+   * The writes that it superseded directly or transitively, latest first: those that
+   * `remembered-writes.ts` keeps. Made with the sibling, and never changed.
+   */
+  readonly superseded: readonly SupersededWrite[]
+}
+
+/** A write as its coordinator makes it. What it supersedes follows from the record. */
+export type NewWrite<Value extends ValueSize = ValueSize> = Omit<Sibling<Value>, 'superseded'>
+
+/** A write that a later one has seen. */
+export interface SupersededWrite {
+  readonly request: RequestId
+  readonly dot: Dot
+}
+
+/** What a caller has seen of a key. */
+export interface Seen {
+  /** All events. */
+  readonly context: CausalContext
+  /**
+   * The latest writes, by request id: a retried write may have a second dot, which the context does
+   * not cover.
+   */
+  readonly writes: readonly SupersededWrite[]
+}
+
+/**
+ * Everything known about a key. Never changed in place. Some values may be present only as sizes
+ * (`record-values.ts`): merging and comparing need no values.
+ */
+export interface StoredRecord<Value extends ValueSize = ValueSize> {
+  /** All events known: covers the dot of every sibling. */
+  readonly context: CausalContext
+  /** In ascending order of dots. */
+  readonly siblings: readonly Sibling<Value>[]
+}
+
+/** A record with all its values. */
+export type WholeRecord = StoredRecord<Uint8Array>
+
+/** The list of a write that superseded nothing. */
+export const nothingSuperseded: readonly SupersededWrite[] = []
+
+/** The record of a key that nobody has written. */
+export const emptyRecord: WholeRecord = { context: emptyContext, siblings: [] }
+
+export const nothingSeen: Seen = { context: emptyContext, writes: nothingSuperseded }
+
+/** Adds a whole record to what a caller had seen `earlier`. */
+export function seenOf({ context, siblings }: StoredRecord, earlier: Seen = nothingSeen): Seen {
+  return {
+    context: joinContexts(context, earlier.context),
+    writes: namesOf(siblings, earlier.writes, seenWritesMax).slice(0, seenWritesMax)
+  }
+}
+
+/**
+ * Merges two records and truncates the context. Returns `a` or `b` itself if it equals the result.
+ */
+export function mergeRecords<Value extends ValueSize>(
+  a: StoredRecord<Value>,
+  b: StoredRecord<Value>
+): StoredRecord<Value> {
+  return mergeWithin(a, b, contextActorsMax)
+}
+
+/** {@link mergeRecords}, remembering at most so many actors besides those of current siblings. */
+export function mergeWithin<Value extends ValueSize>(
+  a: StoredRecord<Value>,
+  b: StoredRecord<Value>,
+  actorsMax: number
+): StoredRecord<Value> {
+  if (equalRecords(a, b)) return a
+  if (
+    a.context === emptyContext &&
+    b.context.vector.size <= actorsMax &&
+    b.context.loose.length === 0
+  )
+    return b
+  const siblings = mergeSiblings(a, b)
+  const dots = siblings.map(({ dot }) => dot)
+  const merged = {
+    context: truncated(joinContexts(a.context, b.context), dots, actorsMax),
+    siblings
+  }
+  if (equalRecords(merged, a)) return a
+  return equalRecords(merged, b) ? b : merged
+}
+
+/**
+ * The siblings that callers see: one per request (the lowest dot), and none that another sibling's
+ * writer had seen.
+ */
+export function maximalSiblings<Value extends ValueSize>(
+  record: StoredRecord<Value>
+): readonly Sibling<Value>[] {
+  const { siblings } = record
+  if (siblings.length < 2) return siblings
+  const held = byRequest(siblings)
+  const named = new Set<RequestId>()
+  for (const { request, superseded } of siblings)
+    for (const earlier of superseded) if (earlier.request !== request) named.add(earlier.request)
+  if (held.size === siblings.length && !siblings.some(({ request }) => named.has(request)))
+    return siblings
+  const latest = siblings.filter(({ request }) => !named.has(request))
+  // A request retried with a newer context can both precede and follow another. So hide only the
+  // predecessors of siblings that are shown.
+  const seen = requestsUpTo(latest, held)
+  return [...held].flatMap(([request, [first]]) =>
+    first === undefined || (named.has(request) && seen.has(request)) ? [] : [first]
+  )
+}
+
+/** True when something was written and everything that is current is a delete. */
+export function isDeleted(record: StoredRecord): boolean {
+  return (
+    record.siblings.length > 0 &&
+    maximalSiblings(record).every(sibling => sibling.value === undefined)
+  )
+}
+
+/** A sibling's expiry as a property. 0 means none. */
+export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | undefined {
+  return expiresAtMs > 0 ? { expiresAtMs } : undefined
+}
+
+/**
+ * The requests of `siblings` and those that their writers had seen, directly or through others that
+ * are held.
+ */
+export function requestsUpTo(
+  siblings: readonly Sibling[],
+  held: ReadonlyMap<RequestId, readonly Sibling[]>
+): ReadonlySet<RequestId> {
+  const seen = new Set(siblings.map(({ request }) => request))
+  for (const request of seen) {
+    for (const { superseded } of held.get(request) ?? [])
+      for (const earlier of superseded) seen.add(earlier.request)
+  }
+  return seen
+}
+
+export function byRequest<Value extends ValueSize>(
+  siblings: readonly Sibling<Value>[]
+): ReadonlyMap<RequestId, readonly Sibling<Value>[]> {
+  const held = new Map<RequestId, Sibling<Value>[]>()
+  for (const sibling of siblings) {
+    const others = held.get(sibling.request)
+    if (others === undefined) held.set(sibling.request, [sibling])
+    else others.push(sibling)
+  }
+  return held
+}
+
+/**
+ * Lists these siblings' writes, then the writes they superseded and `others`, each latest first. It
+ * may stop once it has `enough`.
+ */
+export function namesOf(
+  siblings: readonly Sibling[],
+  others: readonly SupersededWrite[],
+  enough: number
+): readonly SupersededWrite[] {
+  if (siblings.length === 0) return others
+  const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)
+  const names = new Map(latestFirst.map(({ request, dot }) => [request, { request, dot }]))
+  const inherited = names.size < enough ? supersededByAll(latestFirst) : nothingSuperseded
+  const lists = [others.slice(0, supersededWritesMax), inherited]
+  for (
+    let age = 0;
+    age < Math.max(inherited.length, supersededWritesMax) && names.size < enough;
+    age++
+  ) {
+    for (const list of lists) {
+      const earlier = list[age]
+      if (earlier !== undefined && !names.has(earlier.request)) names.set(earlier.request, earlier)
+    }
+  }
+  return [...names.values()]
+}
+
+/**
+ * Merges the siblings' lists of superseded writes, latest first. A write is as old as its highest
+ * place in any list. Say that one side of a cut has written five times, and the other once. The
+ * write from before the cut is first in one list, but fifth in the other. Counted as new, it and
+ * its predecessors would take the places of the writes that only one side knows.
+ */
+function supersededByAll(siblings: readonly Sibling[]): readonly SupersededWrite[] {
+  if (siblings.length === 1) return (siblings[0] as Sibling).superseded
+  const aged = new Map<RequestId, { readonly write: SupersededWrite; readonly age: number }>()
+  for (const { superseded } of siblings)
+    for (const [age, write] of superseded.entries())
+      if (age > (aged.get(write.request)?.age ?? -1)) aged.set(write.request, { write, age })
+  return [...aged.values()].sort((one, other) => one.age - other.age).map(({ write }) => write)
+}
+
+function mergeSiblings<Value extends ValueSize>(
+  a: StoredRecord<Value>,
+  b: StoredRecord<Value>
+): readonly Sibling<Value>[] {
+  const merged: Sibling<Value>[] = []
+  let left = 0
+  let right = 0
+  while (left < a.siblings.length || right < b.siblings.length) {
+    const mine = a.siblings[left]
+    const theirs = b.siblings[right]
+    const order =
+      mine === undefined ? 1 : theirs === undefined ? -1 : compareDots(mine.dot, theirs.dot)
+    if (order <= 0) left++
+    if (order >= 0) right++
+    if (order === 0 && compareValues(mine as Sibling, theirs as Sibling) < 0)
+      merged.push(theirs as Sibling<Value>)
+    else if (mine !== undefined && (order === 0 || (order < 0 && !covers(b.context, mine.dot))))
+      merged.push(mine)
+    else if (theirs !== undefined && order > 0 && !covers(a.context, theirs.dot))
+      merged.push(theirs)
+  }
+  return merged
+}
+
+export function equalRecords(a: StoredRecord, b: StoredRecord): boolean {
+  if (a === b) return true
+  if (a.siblings.length !== b.siblings.length || !equalContexts(a.context, b.context)) return false
+  return a.siblings.every((sibling, index) => isSameWrite(sibling, b.siblings[index] as Sibling))
+}
+
+export function isSameWrite(a: Sibling, b: Sibling): boolean {
+  return compareDots(a.dot, b.dot) === 0 && compareValues(a, b) === 0
+}
+
+/**
+ * Orders the values of one dot. They differ only if a member lied, and then all peers keep the
+ * highest.
+ */
+export function compareValues(a: Sibling, b: Sibling): number {
+  if (a.request !== b.request) return a.request < b.request ? -1 : 1
+  if (a.value === b.value) return 0
+  const longer = (a.value?.length ?? -1) - (b.value?.length ?? -1)
+  return longer === 0 && a.value instanceof Uint8Array && b.value instanceof Uint8Array
+    ? compareBytes(a.value, b.value)
+    : longer
+}
+
+/**
+ * When all shown values have expired, if ever. Siblings expire together: readers merge them, and
+ * would see an edit undone.
+ */
+export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
+  let lastMs: number | undefined
+  for (const { value, expiresAtMs } of maximalSiblings(record ?? emptyRecord)) {
+    if (value === undefined) continue
+    if (expiresAtMs === undefined) return undefined
+    lastMs = Math.max(lastMs ?? 0, expiresAtMs)
+  }
+  return lastMs
+}
+
+/** Bytes of all values of a record. */
+export function valueBytes(record: StoredRecord): number {
+  let bytes = 0
+  for (const { value } of record.siblings) bytes += value?.length ?? 0
+  return bytes
+}
+
+/** Bytes of the values in memory. */
+export function bytesAtHand({ siblings }: StoredRecord): number {
+  return siblings.reduce(
+    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
+    0
+  )
+}

@@ -1,0 +1,126 @@
+/**
+ * What an owner believes of a client's write.
+ *
+ * A client's word counts only for its own dots. Of all others it may supersede those that the
+ * owner's copy knows. So a forged context cannot cover a write that has yet to be made. If an
+ * honest client has read a write that this copy still lacks, the new sibling names that write's
+ * request, which hides it (`record.ts`).
+ */
+import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import { unconfirmedDot } from '../../core/versions/beginning.ts'
+import {
+  counterOf,
+  covers,
+  nextStamp,
+  withDots,
+  type CausalContext
+} from '../../core/versions/causal-context.ts'
+import { compareDots, unknownDot, type Dot } from '../../core/versions/dot.ts'
+import { nameOfWatermark, resentSiblingsIn } from '../../core/versions/lost-dots.ts'
+import { descends } from '../../core/versions/order.ts'
+import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'
+import type { VectorEntry } from '../../core/versions/version-vector.ts'
+import type { Task } from '../machine/task.ts'
+import { isMintedBy } from '../../core/versions/client-dots.ts'
+
+/**
+ * A place in a list whose size a grant bounds, to be released when the write has ended. Or why
+ * there is none.
+ */
+export type ListPlace = { release(): void } | 'list-full' | 'overloaded'
+
+export interface ListPlaces {
+  reserve(key: Uint8Array, itemsMax: number): Task<ListPlace>
+}
+
+/** In the year 2109. Later writes need room above it. */
+const wallTimeMax = 2 ** 52
+
+/** One for each server that may have coordinated the lost writes of a key. */
+const watermarksMax = 3
+
+/**
+ * The part of what a client says it has seen that `copy` confirms. The rest may be what a restore has
+ * lost, and is noted by watermarks (`dynamo/core/versions/lost-dots.ts`). The dots of `self` get none, since
+ * a restored replica has a new id.
+ */
+export function confirmedSeen(
+  client: PeerId,
+  { context, writes }: Seen,
+  copy: StoredRecord,
+  self: ReplicaId
+): Seen {
+  const confirmed = confirmedContext(client, context, copy.context)
+  const names = confirmedWrites(writes, confirmed, copy.context)
+  if (descends(confirmed, context)) return { context: confirmed, writes: names }
+  const resent = resentSiblingsIn(copy, context).map(({ request, dot }) => ({ request, dot }))
+  const watermarks = [...context.vector]
+    .filter(
+      ([actor, { counter }]) => counter > counterOf(confirmed, actor) && replicaOf(actor) !== self
+    )
+    .sort(([, one], [, other]) => other.stamp - one.stamp)
+    .slice(0, watermarksMax)
+    .map(([actor, { counter }]) => ({
+      request: nameOfWatermark({ actor, counter }),
+      dot: unconfirmedDot
+    }))
+  return { context: confirmed, writes: [...names, ...watermarks, ...resent] }
+}
+
+/**
+ * The record to merge for one that a client hands off. The gate has checked that all its siblings
+ * are the client's.
+ */
+export function confirmedRecord(
+  client: PeerId,
+  record: StoredRecord,
+  copy: StoredRecord
+): StoredRecord {
+  const context = confirmedContext(client, record.context, copy.context)
+  const siblings = record.siblings.flatMap(sibling => {
+    // A dot keeps the value that it came with first.
+    if (covers(copy.context, sibling.dot))
+      return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
+    const superseded = confirmedWrites(sibling.superseded, context, copy.context)
+    return [
+      { ...sibling, superseded, clusterMs: 0, wallTime: Math.min(sibling.wallTime, wallTimeMax) }
+    ]
+  })
+  // A context without a write would delete values and leave no tombstone.
+  return siblings.length === 0 ? copy : { context, siblings }
+}
+
+function confirmedContext(
+  client: PeerId,
+  claimed: CausalContext,
+  held: CausalContext
+): CausalContext {
+  const own = new Set([...claimed.vector.keys()].filter(actor => isMintedBy(client, actor)))
+  const loose = [
+    ...claimed.loose.filter(dot => own.has(dot.actor) || covers(held, dot)),
+    ...held.loose.filter(dot => covers(claimed, dot))
+  ]
+  const withLoose = new Set(loose.map(({ actor }) => actor))
+  const stampMax = nextStamp(held)
+  const vector = new Map<Actor, VectorEntry>()
+  for (const [actor, entry] of claimed.vector) {
+    const counter = own.has(actor) ? entry.counter : Math.min(entry.counter, counterOf(held, actor))
+    if (counter > 0 || withLoose.has(actor))
+      vector.set(actor, { counter, stamp: Math.min(entry.stamp, stampMax) })
+  }
+  return withDots({ vector, loose: [] }, loose, 0)
+}
+
+/**
+ * A retry, or a record that travels in parts, puts these dots into contexts, so a dot that cannot
+ * be confirmed is replaced. The name stays, because readers may hold that write, and only its name
+ * tells them that it is superseded.
+ */
+function confirmedWrites(
+  writes: readonly SupersededWrite[],
+  ...known: readonly CausalContext[]
+): readonly SupersededWrite[] {
+  const isKnown = (dot: Dot): boolean =>
+    compareDots(dot, unknownDot) === 0 || known.some(context => covers(context, dot))
+  return writes.map(write => (isKnown(write.dot) ? write : { ...write, dot: unconfirmedDot }))
+}

@@ -1,0 +1,100 @@
+/**
+ * Repairs rows whose checksum failed, wherever they were found: by a read, a scan, the start or the
+ * scrub.
+ *
+ * A row that is still known in memory is written again. Any other is deleted, so that the next
+ * start sees the same and anti-entropy brings it from the other owners. A copy that comes back gets
+ * a new epoch, because the old one's writes are no longer known.
+ *
+ * Rows that are found damaged at the start are not in memory. Members are then learnt from other
+ * peers again, and the peer takes a new replica id if it may have forgotten what it minted
+ * (`store/engine/disk/storage-state.ts`).
+ */
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
+import { mendsMax } from '../../core/limits.ts'
+import { storedFormat } from '../../core/stored-format.ts'
+import type { Absence } from '../absence/absence.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import {
+  encodeNumber,
+  epochLeaseKey,
+  formatKey,
+  prefixes,
+  indexedRow
+} from '../machine/storage-layout.ts'
+import { spawn, type Task } from '../machine/task.ts'
+import { clockLeadKey } from '../membership/clock-lead.ts'
+import { contactKey } from '../membership/contact-note.ts'
+import type { Membership } from '../membership/membership.ts'
+import { takeMintingId } from '../membership/minting-id.ts'
+import type { EpochLease } from '../replica/epoch-lease.ts'
+import type { DamagedCopies } from './damaged-copies.ts'
+
+export interface DamagedRowsParts {
+  readonly io: Io
+  readonly absence: Absence
+  readonly membership: Membership
+  /** Rows of the store that never change: the peer's key pair and its cluster. */
+  readonly fixedRows: readonly BatchOperation[]
+  readonly member: { readonly damagedCopies: DamagedCopies; readonly lease: EpochLease } | undefined
+}
+
+export class DamagedRows extends Machine<DamagedRowsParts> {
+  /** Rows under repair. They may be found again meanwhile. */
+  readonly #mending = new Set<string>()
+
+  /** A row beyond the bound, or whose repair fails, waits until it is found again. */
+  found(storageKeys: readonly Uint8Array[]): void {
+    for (const storageKey of storageKeys) {
+      const name = toMapKey(storageKey)
+      if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue
+      this.io.report({ type: 'row-damaged', storageKey })
+      this.#mending.add(name)
+      spawn(this.#mend(storageKey), () => this.#mending.delete(name))
+    }
+  }
+
+  *#mend(storageKey: Uint8Array): Task<unknown> {
+    const { membership, member } = this.parts
+    const gone: BatchOperation = { type: 'delete', key: storageKey }
+    switch (storageKey[0]) {
+      case prefixes.member[0]:
+        return yield* this.io.write([membership.rowAt(storageKey) ?? gone])
+      case prefixes.grave[0]:
+      case prefixes.edit[0]:
+      case prefixes.outbox[0]:
+      case prefixes.kept[0]:
+      case prefixes.cursor[0]:
+        return yield* this.io.write([gone])
+      case prefixes.row[0]:
+      case prefixes.value[0]:
+      case prefixes.index[0]:
+      case prefixes.expiry[0]:
+      case prefixes.tombstone[0]:
+      case prefixes.hint[0]:
+      case prefixes.sum[0]:
+      case prefixes.log[0]:
+        return yield* member?.damagedCopies.mend(gone) ?? this.io.write([gone])
+      default:
+        return yield* this.#mendMeta(gone)
+    }
+  }
+
+  *#mendMeta({ key }: BatchOperation): Task {
+    const { absence, membership, member, fixedRows } = this.parts
+    if (equalBytes(key, epochLeaseKey)) return member?.lease.renew()
+    if (equalBytes(key, contactKey)) return absence.noteAgain()
+    const rows: readonly BatchOperation[] = [
+      { type: 'put', key: formatKey, value: encodeNumber(storedFormat) },
+      membership.identityRow(),
+      indexedRow,
+      takeMintingId,
+      { type: 'delete', key: clockLeadKey },
+      ...(member?.damagedCopies.metaRows() ?? []),
+      ...fixedRows
+    ]
+    const row = rows.find(each => equalBytes(each.key, key))
+    if (row !== undefined) yield* this.io.write([row])
+  }
+}

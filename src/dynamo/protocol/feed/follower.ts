@@ -1,0 +1,392 @@
+/**
+ * One reader's side of a feed. It asks an owner for pages until it has caught up, and then listens
+ * to that owner's live pages. When the owner fails, the next one resumes the cursor.
+ *
+ * It hands out one page at a time, and goes on only when the reader has dealt with it.
+ */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { feedItemsMax, feedLeaseBytes, watchMsMax } from '../../core/limits.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import type { WholeRecord } from '../../core/versions/record.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { spawn, wait, type Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { KeyCopy, ListState, MessageOf } from '../wire/messages.ts'
+import { advanced, type Cursor, type Position } from './cursor.ts'
+import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
+import { bytesOfItem } from './page-items.ts'
+import type { Orphans } from '../serverless/orphans.ts'
+
+const followMs = {
+  /** Time until the lease is renewed. */
+  renew: watchMsMax / 3,
+  /** How long a distant owner is given to connect, before the next one is dialled. */
+  dial: 2000,
+  /**
+   * How long a reader counts as current while it asks the owners again. It gets no live pages
+   * meanwhile.
+   */
+  asking: 2000,
+  /** Time until a reader without a lease asks again. */
+  poll: 1000,
+  /** Bounds of the pause after no owner has answered. It doubles each time. */
+  retryMin: 50,
+  retryMax: 5000
+} as const
+
+/** `store/sync/feed/feed-page.ts` says what the fields mean. */
+export interface FollowedPage extends Position {
+  readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
+  readonly reset: boolean
+  readonly isCurrent: boolean
+  readonly check: number | undefined
+  readonly owner: PeerId | undefined
+  readonly isOrphaned?: boolean
+}
+
+export interface Following {
+  readonly prefix: Uint8Array
+  readonly start: Position | 'now'
+  /**
+   * The name in the events `watched-changed`, which tell the reader to look at
+   * {@link Follower.page}.
+   */
+  readonly name: string
+  /** True when a read of the list needs no second owner. */
+  isOneOwnerEnough(): boolean
+}
+
+/**
+ * Live pages that the reader has not had yet, as one. Without a state, it only says that the reader
+ * must ask.
+ */
+export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 'state' | 'check'> {
+  /** It has the changes after this version. */
+  readonly after: number
+  readonly items: readonly KeyCopy[]
+}
+
+export interface FollowerParts extends FeedOwnersParts {
+  readonly time: ClusterTime
+  readonly orphans: Orphans
+}
+
+export class Follower extends Machine<FollowerParts> {
+  readonly following: Following
+  /** The page that waits for the reader, until {@link proceed}. */
+  page: FollowedPage | undefined
+  /** The owner that is asked, or listened to. */
+  owner: PeerId | undefined
+  readonly #owners: FeedOwners
+  readonly #timer = new Timer(this.io, () => this.#go('news'))
+  readonly #lapse = new Timer(this.io, () => this.#sayNotCurrent())
+  /** The owner of the last page, if that was current. */
+  #currentAt: PeerId | undefined
+  #cursor: Cursor
+  #isFromNow: boolean
+  /** See {@link Position.last}. */
+  #last: Uint8Array | undefined
+  /** The owner to ask first. */
+  #preferred: PeerId | undefined
+  #live: LivePage | undefined
+  #mustAsk = false
+  #hasNews = false
+  #hasEnded = false
+  #resume: { readonly at: 'news' | 'page'; readonly run: () => void } | undefined
+
+  constructor(parts: FollowerParts, following: Following) {
+    super(parts)
+    this.following = following
+    this.#owners = new FeedOwners(parts, following.prefix)
+    const { start } = following
+    this.#isFromNow = start === 'now'
+    this.#cursor = start === 'now' ? [] : start.cursor
+    this.#last = start === 'now' ? undefined : start.last
+  }
+
+  start(): void {
+    spawn(this.#run(), undefined, () => this.#hasEnded)
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#timer.stop()
+    this.#lapse.stop()
+  }
+
+  /** The reader has dealt with the page. */
+  proceed(): void {
+    this.page = undefined
+    this.#go('page')
+  }
+
+  /** Something has happened that may change which owner to follow. */
+  wake(): void {
+    this.#hasNews = true
+    this.#go('news')
+  }
+
+  /** The owner has lost the lease with the connection. */
+  disconnected(peer: PeerId): void {
+    if (peer !== this.owner) return
+    this.#mustAsk = true
+    this.wake()
+  }
+
+  /** Takes a live page of the followed owner. */
+  pushed(page: LivePage): void {
+    const earlier = this.#live
+    if (earlier !== undefined && page.version <= earlier.version) return
+    this.#live =
+      earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version
+        ? joined(earlier, page)
+        : page
+    this.#go('news')
+  }
+
+  *#run(): Task {
+    for (let retryMs: number = followMs.retryMin; ;) {
+      this.#mustAsk = false
+      if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
+      let answer = yield* this.#askOwners()
+      this.#lapse.stop()
+      if (answer === undefined) {
+        this.owner = undefined
+        yield* this.#hand({})
+        const hasNews = yield* this.#news(this.nowMs + retryMs)
+        retryMs = hasNews ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
+        continue
+      }
+      retryMs = followMs.retryMin
+      this.parts.orphans.told(this.#owners.partition, answer.isOrphaned)
+      // An owner that may miss writes is followed only until a better one answers.
+      this.#preferred =
+        answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
+      const isCurrent = answer.isEnd && this.#isTrusted(answer)
+      yield* this.#take(answer, isCurrent)
+      // A list may be quiet for long, and a server may have 1,000 readers that would each keep a
+      // page.
+      answer = { ...answer, items: [] }
+      if (answer.isEnd) yield* this.#listen(answer, isCurrent)
+      else this.#preferred = answer.owner
+    }
+  }
+
+  /**
+   * Asks one owner after the other. The first that does not lag, and has had the cursor's newest
+   * state, is followed. A reset is the last resort.
+   */
+  *#askOwners(): Task<OwnersPage | undefined> {
+    const answers: OwnersPage[] = []
+    const newest = this.#cursor[0]?.sum
+    const hasNewest = ({ state, from }: OwnersPage): boolean =>
+      state !== undefined && from === (newest ?? from)
+    const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
+    for (
+      let owner = yield* this.#nextOwner(asked, dialled);
+      owner !== undefined;
+      owner = yield* this.#nextOwner(asked, dialled)
+    ) {
+      asked.add(owner)
+      const answer = yield* this.#ask(owner, this.#cursor)
+      // Just after a start, a tab's own stale replica is the only owner there is. A server that has
+      // come since then is asked before it.
+      const first = this.#owners
+        .inOrder(this.#preferred)
+        .find(peer => peer === owner || !asked.has(peer))
+      if (
+        first !== undefined &&
+        this.parts.routing.isDurable(first) &&
+        !this.parts.routing.isDurable(owner)
+      )
+        asked.delete(owner)
+      else if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
+      else if (answer !== undefined) answers.push(answer)
+    }
+    // The owner that the newest state came from would know it, so its disk was replaced or
+    // restored. The reader may have writes that no owner will ever name again.
+    const isLost =
+      newest !== undefined &&
+      this.#owners.areAll(answers.map(({ owner }) => owner)) &&
+      !answers.some(hasNewest)
+    // An owner that may have missed writes must not take back what the reader has.
+    const usable = answers.filter(answer => this.#isTrusted(answer) || hasNewest(answer))
+    const rank = ({ mayLag, state }: OwnersPage): number =>
+      2 * Number(mayLag) + Number(state === undefined)
+    const [best] = usable.sort((a, b) => rank(a) - rank(b))
+    if (best === undefined) return undefined
+    if (best.state === undefined || isLost) return yield* this.#ask(best.owner, [])
+    // Its live pages were not taken while other owners were asked.
+    if (best.owner === this.owner) return best
+    const again = yield* this.#ask(best.owner, this.#cursor)
+    return again?.from === best.from || newest === undefined ? again : undefined
+  }
+
+  /** Distant owners are dialled only when no connected one is left to ask. */
+  *#nextOwner(asked: ReadonlySet<PeerId>, dialled: Set<PeerId>): Task<PeerId | undefined> {
+    const connected = (): PeerId | undefined =>
+      this.#owners.inOrder(this.#preferred).find(peer => !asked.has(peer))
+    while (connected() === undefined) {
+      const distant = this.#owners.dial(dialled)
+      if (distant === undefined) return undefined
+      dialled.add(distant)
+      const untilMs = this.nowMs + followMs.dial
+      yield* this.#hand({ owner: undefined })
+      while (
+        this.nowMs < untilMs &&
+        this.#owners.isUnconnected(distant) &&
+        connected() === undefined
+      )
+        yield* this.#news(untilMs)
+    }
+    return connected()
+  }
+
+  *#ask(owner: PeerId, cursor: Cursor): Task<OwnersPage | undefined> {
+    this.owner = owner
+    this.#live = undefined
+    const after = cursor.length === 0 ? undefined : this.#last
+    const isReading = after !== undefined || (cursor.length === 0 && !this.#isFromNow)
+    const answer = yield* this.#owners.ask(owner, {
+      task: isReading ? 'read' : 'resume',
+      cursor,
+      after
+    })
+    if (answer === undefined || (cursor.length === 0 && answer.state === undefined))
+      return undefined
+    // Without a lease, the reader soon asks the other owners again.
+    return this.#owners.isUnproven(owner) ? { ...answer, mayLag: true, version: 0 } : answer
+  }
+
+  #isTrusted({ mayLag, owner }: OwnersPage): boolean {
+    return !mayLag || (this.following.isOneOwnerEnough() && !this.#owners.isUnproven(owner))
+  }
+
+  *#take(
+    { from, state, items, last, isReset, isEnd, check }: OwnersPage,
+    isCurrent: boolean
+  ): Task {
+    if (state === undefined) return
+    const back = this.#cursor.findIndex(({ sum }) => sum === from)
+    if (isReset) this.#cursor = []
+    else if (back > 0) {
+      // The reader is about to get older states. Were it to resume from a newer sum after a crash,
+      // they would stay.
+      this.#cursor = this.#cursor.slice(back)
+      yield* this.#hand({})
+    }
+    this.#isFromNow = false
+    this.#last = last
+    this.#reach(state)
+    yield* this.#hand({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
+  }
+
+  /**
+   * A state that the reader has already gets a later date only now and then, so that an idle reader
+   * has no cursor to save.
+   */
+  #reach(state: ListState): void {
+    const [newest] = this.#cursor
+    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.parts.time.graceMs / 8)
+      this.#cursor = advanced(this.#cursor, state)
+  }
+
+  /** Hands out the owner's live pages. It returns when the owners must be asked again. */
+  *#listen(answer: OwnersPage, isCurrent: boolean): Task {
+    const { owner, version: first, mayLag } = answer
+    const renewAtMs = this.nowMs + (first === 0 ? followMs.poll : followMs.renew)
+    const owners = this.#owners.inOrder().join()
+    const servers = this.#owners.connectedServers
+    for (
+      let version = first;
+      !this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner);
+    ) {
+      if (
+        mayLag &&
+        (this.#owners.inOrder().join() !== owners || this.#isTrusted(answer) !== isCurrent)
+      )
+        return
+      // A server that is back hands its writes to a browser in any order, so it is asked itself.
+      if (!this.parts.routing.isDurable(owner) && this.#owners.connectedServers > servers) return
+      const live = this.#live
+      this.#live = undefined
+      if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)
+      else {
+        const items = live.items.flatMap(({ key, record }) =>
+          isWhole(record) ? [{ key, record }] : []
+        )
+        // A page was lost, perhaps long ago. What a read brings now may lie beyond a hole.
+        if (live.state !== undefined && live.after > version && isCurrent) yield* this.#hand({})
+        if (live.state === undefined || live.after > version || items.length < live.items.length)
+          return
+        version = live.version
+        this.#reach(live.state)
+        yield* this.#hand({ items, isCurrent, check: live.check })
+      }
+    }
+  }
+
+  /** Without arguments, the page says that the reader is not current. */
+  *#hand(page: Partial<FollowedPage>): Task {
+    if (this.page !== undefined) yield* wait(run => (this.#resume = { at: 'page', run }))
+    this.#offer(page)
+    yield* wait(run => (this.#resume = { at: 'page', run }))
+  }
+
+  /**
+   * The asking goes on meanwhile. The page names the last owner, because the reader has not lost
+   * that one yet.
+   */
+  #sayNotCurrent(): void {
+    if (this.#currentAt !== undefined) this.#offer({ owner: this.#currentAt })
+  }
+
+  #offer(page: Partial<FollowedPage>): void {
+    this.page = {
+      items: [],
+      cursor: this.#cursor,
+      last: this.#last,
+      reset: false,
+      isCurrent: false,
+      check: undefined,
+      owner: this.owner,
+      isOrphaned: this.parts.orphans.has(this.#owners.partition),
+      ...page
+    }
+    this.#currentAt = this.page.isCurrent ? this.page.owner : undefined
+    this.io.report({ type: 'watched-changed', name: this.following.name })
+  }
+
+  /** False if the time has come without news. */
+  *#news(untilMs: number): Task<boolean> {
+    if (!this.#hasNews) {
+      this.#timer.at(untilMs)
+      yield* wait(run => (this.#resume = { at: 'news', run }))
+      this.#timer.stop()
+    }
+    const hasNews = this.#hasNews
+    this.#hasNews = false
+    return hasNews
+  }
+
+  #go(at: 'news' | 'page'): void {
+    const resume = this.#resume
+    if (resume?.at !== at) return
+    this.#resume = undefined
+    resume.run()
+  }
+}
+
+/** Past its bounds the page keeps no items, and the reader catches up from the log. */
+function joined(earlier: LivePage, later: LivePage): LivePage {
+  const items = [
+    ...new Map([...earlier.items, ...later.items].map(item => [toMapKey(item.key), item])).values()
+  ]
+  const isTooLarge =
+    items.length > feedItemsMax ||
+    items.reduce((bytes, item) => bytes + bytesOfItem(item), 0) > feedLeaseBytes
+  return isTooLarge
+    ? { ...later, state: undefined, items: [] }
+    : { ...later, after: earlier.after, items }
+}

@@ -1,0 +1,193 @@
+/**
+ * The keys of a peer's storage. The first letter tells the kind of row:
+ *
+ * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes
+ * by position and key · `s` sums of the hashes by partition · `h` hints by target and key · `x`
+ * large values by key and dot · `d` tombstones by time and key · `v` member records by peer id ·
+ * `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and
+ * hash · of the store: `k` kept copies by key, `c` the cursors of kept lists by name, `a` the dots
+ * of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a
+ * migration.
+ *
+ * A change of any row is a new format: see `dynamo/core/stored-format.ts`.
+ */
+import { concatBytes, fromHex } from '../../core/bytes/bytes.ts'
+import { encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
+import { StoreError } from '../../core/errors.ts'
+import { epochMax, type PeerId } from '../../core/identifiers.ts'
+import type { Dot } from '../../core/versions/dot.ts'
+import type { StoredRecord } from '../../core/versions/record.ts'
+import { readRecord } from '../../core/versions/record-codec.ts'
+import type { BatchOperation } from './effect.ts'
+
+export const prefixes: {
+  readonly [
+    Kind in
+      | 'meta'
+      | 'row'
+      | 'value'
+      | 'index'
+      | 'sum'
+      | 'hint'
+      | 'tombstone'
+      | 'member'
+      | 'kept'
+      | 'cursor'
+      | 'expiry'
+      | 'edit'
+      | 'draft'
+      | 'log'
+      | 'grave'
+      | 'outbox'
+  ]: Uint8Array
+} = {
+  meta: letter('m'),
+  row: letter('r'),
+  value: letter('x'),
+  index: letter('t'),
+  sum: letter('s'),
+  hint: letter('h'),
+  tombstone: letter('d'),
+  grave: letter('g'),
+  member: letter('v'),
+  kept: letter('k'),
+  cursor: letter('c'),
+  expiry: letter('e'),
+  edit: letter('a'),
+  outbox: letter('o'),
+  log: letter('l'),
+  draft: letter('n')
+}
+
+/**
+ * A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own
+ * dots begins a new epoch.
+ */
+export interface LocalRow {
+  readonly epoch: number
+  /** Dots that this copy minted in its epoch. */
+  readonly minted: number
+  readonly record: StoredRecord
+}
+
+export function metaKey(name: string): Uint8Array {
+  return concatBytes(prefixes.meta, encodeUtf8(name))
+}
+
+/** Key of the second copy of a meta row that no other peer could restore. */
+export function spareKey(name: string): Uint8Array {
+  return encodeUtf8(`z${name}`)
+}
+
+/** Where the first format had such a second copy. */
+export function firstFormatSpareKey(name: string): Uint8Array {
+  return metaKey(`${name}-again`)
+}
+
+/** Meta row with the number of the rows' format, from format 3 on. */
+export const formatKey: Uint8Array = metaKey('format')
+
+/** Meta row in which earlier releases noted a discard that was under way. */
+export const discardKey: Uint8Array = metaKey('discard')
+
+/** Meta row with the digest of the settled ring. */
+export const settledRingKey: Uint8Array = metaKey('settled-ring')
+
+/** Meta row with the partitions that this peer has not received (`serverless/lineage.ts`). */
+export const unreceivedKey: Uint8Array = metaKey('unreceived/1')
+
+/** Meta row with the dirty bits of a full replica (`serverless/unshared-writes.ts`). */
+export const unsharedKey: Uint8Array = metaKey('unshared/1')
+
+/** Meta row that is there when every record has its index row. */
+export const indexedKey: Uint8Array = metaKey('indexed')
+export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
+
+/**
+ * Meta row that says that a partition without a row is empty. It is absent in a new storage and
+ * after an index rebuild.
+ */
+export const summedKey: Uint8Array = metaKey('summed')
+
+/** Meta row of the first epoch that was never leased. */
+export const epochLeaseKey: Uint8Array = metaKey('epoch-lease')
+
+export function rowKey(key: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.row, key)
+}
+
+/** `value-rows.ts` says which values have a row of their own. */
+export function valueKey(key: Uint8Array, { actor, counter }: Dot): Uint8Array {
+  return concatBytes(
+    prefixes.value,
+    key,
+    hexBytes(actor),
+    hexBytes(counter.toString(16).padStart(counterHexDigits, '0'))
+  )
+}
+
+export function keptKey(key: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.kept, key)
+}
+
+/** The key that a replica row or a kept copy is stored for. */
+export function keyOfRow(storageKey: Uint8Array): Uint8Array {
+  return storageKey.subarray(1)
+}
+
+export function memberKey(peer: PeerId): Uint8Array {
+  return concatBytes(prefixes.member, encodeUtf8(peer))
+}
+
+/** Reads a replica row strictly; throws `ERR_WIRE_*` when the bytes are not one. */
+export function decodeRow(bytes: Uint8Array): LocalRow {
+  const reader = new Reader(bytes)
+  let epoch = 0
+  let minted = 0
+  let record: StoredRecord | undefined
+  for (let field = reader.field(); field !== 0; field = reader.field()) {
+    if (field === 1) epoch = reader.uint(epochMax)
+    else if (field === 2) minted = reader.uint()
+    else if (field === 3) record = readRecord(reader.message(bytes.length))
+    else reader.unknown(field)
+  }
+  if (epoch === 0 || record === undefined)
+    throw new StoreError('ERR_RECORD_CORRUPT', 'A stored row lacks its epoch or record.')
+  return { epoch, minted, record }
+}
+
+export function decodeNumber(bytes: Uint8Array): number {
+  const reader = new Reader(bytes)
+  const field = reader.field()
+  if (field > 1) reader.unknown(field)
+  const value = field === 1 ? reader.uint() : 0
+  reader.finish()
+  return value
+}
+
+function hexBytes(text: string): Uint8Array {
+  return fromHex(text) ?? new Uint8Array(0)
+}
+
+function letter(text: string): Uint8Array {
+  return Uint8Array.of(text.charCodeAt(0))
+}
+
+/** Enough for any counter. */
+export const counterHexDigits = 14
+
+export function encodeNumber(value: number): Uint8Array {
+  const out = new Writer(16)
+  out.uint(1, value)
+  return out.take(0)
+}
+
+/**
+ * Tells a start that there may be expiring values. They have rows like those of tombstones, for
+ * `store/engine/driver/expiry.ts`.
+ */
+export const expiryMark: BatchOperation = {
+  type: 'put',
+  key: metaKey('expiry'),
+  value: encodeNumber(0)
+}

@@ -1,0 +1,170 @@
+/**
+ * Coordinates the puts of clients under the application's check (`dynamo/core/write-check.ts`).
+ *
+ * The check runs in the step that mints the dot, so nothing else changes the copy in between. But a
+ * client's value contains the edits that it has seen. A coordinator that lacks Ada's edit would take
+ * it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a majority of
+ * the owners. If Ben has seen more than those have, it reads from all.
+ *
+ * A note on Ben's write must not give him Ada's edit either, so that read is also made for a note.
+ * If it fails, the write goes on without it.
+ */
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { hasLabels, type Grant } from '../../core/members/grants.ts'
+import { descends, writeOf } from '../../core/versions/order.ts'
+import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
+import { isWhole } from '../../core/versions/record-values.ts'
+import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import type { Judge, Note, Noter, TakenWrite, Verdict, WriteCheck } from '../../core/write-check.ts'
+import { Machine } from '../machine/io.ts'
+import { ownersOf } from '../partition/routing.ts'
+import type { Admits } from '../replica/replica-operation.ts'
+import { type PutCall, nothingWritten } from '../wire/messages.ts'
+import { verdictsSince, type WireVersions } from '../wire/versions.ts'
+import type { OpenReads } from './open-reads.ts'
+import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
+
+export interface CheckedPutsParts extends PutCoordinatorParts {
+  readonly writeCheck: WriteCheck
+  readonly reads: OpenReads
+  readonly wireVersions: WireVersions
+}
+
+interface ClientPut {
+  readonly client: PeerId
+  readonly grants: readonly Grant[] | undefined
+  readonly put: PutCall
+  readonly judge: Judge | undefined
+  readonly noter: Noter | undefined
+  readonly hasReadForNote?: true
+  readonly deadlineMs: number
+  readonly reply: (answer: PutAnswer) => void
+}
+
+/** What so many owners have answered. */
+interface Read {
+  readonly record: WholeRecord
+  readonly owners: number
+}
+
+const noteReadMsMax = 500
+const unread: Read = { record: emptyRecord, owners: 0 }
+const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
+const noCheck = deferred(
+  "A server lacks the app's model, so it cannot check this write. Start it with --model."
+)
+const noQuorum = deferred('Too few servers answer to check this write.')
+/** A device of 0.5.0 lists a write as refused after the first, and keeps trying after the second. */
+const earlierStatuses = { rejected: 'forbidden', deferred: 'overloaded' } as const
+
+export class CheckedPuts extends Machine<CheckedPutsParts> {
+  /** `grants` are those that the put has arrived under. A member has none, and is trusted. */
+  start(
+    client: PeerId,
+    grants: readonly Grant[] | undefined,
+    put: PutCall,
+    reply: ClientPut['reply']
+  ): void {
+    const { writeCheck } = this.parts
+    const judge = grants && writeCheck.judge
+    const noter = writeCheck.noter?.covers(put.key) === true ? writeCheck.noter : undefined
+    if (judge === undefined && grants !== undefined && hasLabels(grants))
+      reply(this.#answerOf(client, noCheck))
+    else if (judge !== undefined || noter !== undefined) {
+      const deadlineMs = this.nowMs + put.timeoutMs
+      this.#coordinate({ client, grants, put, judge, noter, deadlineMs, reply }, unread)
+    } else this.parts.coordinator.start(client, put, reply)
+  }
+
+  #coordinate(asked: ClientPut, read: Read): void {
+    const { client, grants, put, judge, noter, reply } = asked
+    const { routing, coordinator } = this.parts
+    const owners = ownersOf(routing, put.key)
+    const { serving, next } = routing.rings()
+    const isAlone = serving === next && owners.length === 1 && owners[0] === routing.self
+    let verdict: Verdict | undefined
+    /** The owners to read from before the verdict counts. */
+    let needed = 0
+    let isBehind = false
+    let taken: TakenWrite | undefined
+    const admits: Admits = (copy, delta, written) => {
+      const before = read === unread ? copy : mergeWithValues(copy, read.record)
+      // A write that the owners have already has its note.
+      if (noter !== undefined && writeOf(read.record, put.request) === undefined) {
+        const lacksSome =
+          !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
+        isBehind = lacksSome && read === unread && asked.hasReadForNote !== true
+        if (isBehind) return false
+        const [{ key, author, seen }, { wallMs }] = [put, this.io.now]
+        taken = {
+          key,
+          grants,
+          author,
+          before,
+          after: mergeRecords(before, delta),
+          written,
+          wallMs,
+          seen
+        }
+      }
+      if (judge === undefined || grants === undefined) return true
+      const mayLag = read === unread && !isAlone
+      // Large values have rows of their own, and only a read brings them.
+      if (!isWhole(before)) verdict = noQuorum
+      else {
+        const ageMs = put.madeAtMs === 0 ? 0 : Math.max(this.io.now.wallMs - put.madeAtMs, 0)
+        const [key, after] = [put.key, mergeRecords(before, delta)]
+        verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
+      }
+      if (mayLag || !isWhole(before)) needed = Math.floor(owners.length / 2) + 1
+      else if (!isAlone && !descends(before.context, put.seen.context)) needed = owners.length
+      return verdict === undefined
+    }
+    const answered = (answer: PutAnswer): void => {
+      if (answer.status !== 'rejected') reply(answer)
+      else if (isBehind) this.#readForNote(asked, Math.floor(owners.length / 2) + 1)
+      // This is a retry. Its first attempt goes on here with its read, or other owners have stored
+      // that attempt. It must not be judged as a change of its own result.
+      else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
+        reply({ ...nothingWritten, status: 'overloaded' })
+      else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
+      else reply(this.#answerOf(client, verdict))
+    }
+    const notes = (): readonly Note[] => (taken && noter?.notesOf(taken)) ?? []
+    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, {
+      admits,
+      notes
+    })
+  }
+
+  #readForNote(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), noteReadMsMax)
+    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+      if (this.parts.routing.isClosed())
+        return asked.reply({ ...nothingWritten, status: 'not-owner' })
+      const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
+      this.#coordinate({ ...asked, hasReadForNote: true }, read)
+    })
+  }
+
+  #readAndCoordinate(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.ceil(this.#leftMs(asked) / 2)
+    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+      if (outcome.status === 'ok' && !this.parts.routing.isClosed())
+        this.#coordinate(asked, { record: outcome.record, owners })
+      else asked.reply(this.#answerOf(asked.client, noQuorum))
+    })
+  }
+
+  #leftMs({ deadlineMs }: ClientPut): number {
+    return Math.max(Math.floor(deadlineMs - this.nowMs), 1)
+  }
+
+  #answerOf(client: PeerId, { status, reason }: Verdict): PutAnswer {
+    this.io.count(`writes.${status}`)
+    if (this.parts.wireVersions.with(client) < verdictsSince)
+      return { ...nothingWritten, status: earlierStatuses[status] }
+    return { ...nothingWritten, status, reason: encodeUtf8(reason) }
+  }
+}

@@ -1,0 +1,424 @@
+/**
+ * What clients and members both do: know the members, and make requests. A peer holds state
+ * machines, and passes each message and each event to those that it concerns.
+ *
+ * It is synchronous, and has no clock, randomness or I/O of its own. Every call belongs to a step
+ * that `store/engine/driver/driver.ts` began with `io.begin`, in production and in the simulator alike.
+ */
+import { InFlightMap } from '../../core/containers/in-flight-map.ts'
+import { isStoreError } from '../../core/errors.ts'
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
+import { heldSiblingsMax, partBytesMaxDefault } from '../../core/limits.ts'
+import type { MemberStatus } from '../../core/members/member-status.ts'
+import type { MembershipView } from '../../core/members/membership-view.ts'
+import type { Prng } from '../../core/prng.ts'
+import type { Ring } from '../../core/ring/ring.ts'
+import type { WriteCheck } from '../../core/write-check.ts'
+import { Absence, type AbsenceParts } from '../absence/absence.ts'
+import { Cutoffs, type CutoffsOptions } from '../access/cutoffs.ts'
+import { Gate } from '../access/gate.ts'
+import { Revocations, type RevocationsOptions } from '../access/revocations.ts'
+import { DamagedRows, type DamagedRowsParts } from '../anti-entropy/damaged-rows.ts'
+import { Followers } from '../feed/followers.ts'
+import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
+import { Io } from '../machine/io.ts'
+import { Witness } from '../machine/witness.ts'
+import { ClusterTime } from '../membership/cluster-time.ts'
+import { FailureDetector } from '../membership/failure-detector.ts'
+import type { ClusterConfiguration, Greeting } from '../membership/hello.ts'
+import {
+  Membership,
+  type MembershipOptions,
+  type MembershipParts
+} from '../membership/membership.ts'
+import { Neighbourhood, type NeighbourhoodOptions } from '../membership/neighbourhood.ts'
+import { Recognition } from '../membership/recognition.ts'
+import type { Rings } from '../membership/rings.ts'
+import { Rpc } from '../membership/rpc.ts'
+import { ServerClocks } from '../membership/server-clocks.ts'
+import { ViewPolling } from '../membership/view-polling.ts'
+import type { StoredSums } from '../partition/partition-sums.ts'
+import type { Routing } from '../partition/routing.ts'
+import type { VisitedParts } from '../presence/visited-room.ts'
+import { Rooms } from '../presence/rooms.ts'
+import { Equivocations } from '../replica/equivocations.ts'
+import { forgeryIn } from '../replica/forged-messages.ts'
+import { Affinity } from '../requests/affinity.ts'
+import { OpenReads } from '../requests/open-reads.ts'
+import { PutRequest, type PutRequestParts } from '../requests/put-request.ts'
+import type { ReadParts } from '../requests/quorum-read.ts'
+import { WatchRequests } from '../requests/watch-requests.ts'
+import {
+  isReply,
+  type Message,
+  type MessageOf,
+  type PutCall,
+  type Reply
+} from '../wire/messages.ts'
+import { WireVersions } from '../wire/versions.ts'
+import { Orphans } from '../serverless/orphans.ts'
+
+/** Who a peer is, what its storage holds, and its limits. */
+export interface RingPeerOptions
+  extends
+    MembershipOptions,
+    RevocationsOptions,
+    CutoffsOptions,
+    Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
+  readonly configuration: ClusterConfiguration
+  /** First epoch that was never leased. */
+  readonly epochLease: number
+  /** Digest of the settled ring, or empty. */
+  readonly settledRing: string
+  /** Replica id for new dots; see `membership/minting-id.ts`. @default the own one */
+  readonly mintingId?: ReplicaId
+  readonly hintRows: readonly ScannedRow[]
+  readonly sums: StoredSums
+  /** From `contactKey`. */
+  readonly contactRow: Uint8Array | undefined
+  /** From `unreceivedKey`. */
+  readonly unreceivedRow?: Uint8Array | undefined
+  /** From `unsharedKey`. */
+  readonly unsharedRow?: Uint8Array | undefined
+  /** @default `gravesBytesMaxDefault` */
+  readonly gravesBytesMax?: number
+  /** Storage keys of the rows that the start found damaged. */
+  readonly damagedRows?: readonly Uint8Array[]
+  /** Rows of the store that never change. They are written again if they are found damaged. */
+  readonly fixedRows?: readonly BatchOperation[]
+  /** The peers to join by: their ids, or their addresses where those have none. */
+  readonly entryPeers?: readonly string[]
+  /** True if it finds the other members at relays alone. */
+  readonly meetsAtRelays?: boolean
+  readonly keysMax?: number
+  /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
+  readonly isSpareKey?: (key: Uint8Array) => boolean
+  /** @default it has no judge */
+  readonly writeCheck?: WriteCheck
+  /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
+  readonly partBytesMax?: number
+  /** Age at which a tombstone that all owners hold is reaped. */
+  readonly tombstoneGraceMs: number
+}
+
+/** A request or a lease that waits for other peers. */
+export interface OpenRequest {
+  reachable(peer: PeerId): void
+  unreachable(peer: PeerId): void
+  ringChanged?(): void
+}
+
+/** A message that only the owner of a key gets. */
+export type OwnerMessage = MessageOf<
+  | 'forward-put'
+  | 'replicate'
+  | 'fetch'
+  | 'fetch-range'
+  | 'follow-list'
+  | 'handoff'
+  | 'inspect'
+  | 'compare'
+  | 'compare-graves'
+  | 'fetch-graves'
+  | 'flush-backup'
+  | 'reap'
+  | 'transfer-done'
+  | 'transfer-query'
+>
+
+/** The machines that run in both roles. Each names what it uses of a member. */
+type CommonParts = AbsenceParts &
+  DamagedRowsParts &
+  VisitedParts &
+  MembershipParts &
+  PutRequestParts &
+  ReadParts
+
+export abstract class CommonPeer implements Routing {
+  /** The machines that only a member has. */
+  abstract readonly member: CommonParts['member']
+  readonly self: PeerId
+  readonly routing: Routing = this
+  readonly io: Io
+  readonly random: Prng
+  readonly fixedRows: readonly BatchOperation[]
+  /** Bytes of values in one part of a record. */
+  readonly partBytesMax: number
+  /** The simulator lowers it, so that a flood reaches it cheaply. */
+  heldSiblingsMax: number = heldSiblingsMax
+  /** Such a peer never joins. It founds a ring, which merges with the rings that it meets. */
+  readonly meetsAtRelays: boolean
+  readonly writeCheck: WriteCheck
+  readonly witness: Witness
+  readonly equivocations: Equivocations
+  readonly gate: Gate
+  readonly revocations: Revocations
+  readonly cutoffs: Cutoffs
+  readonly time: ClusterTime
+  readonly clocks: ServerClocks
+  readonly detector: FailureDetector
+  readonly rpc: Rpc
+  readonly neighbourhood: Neighbourhood
+  readonly membership: Membership
+  readonly viewPolling: ViewPolling
+  readonly recognition: Recognition
+  readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
+  readonly affinity: Affinity | undefined
+  readonly reads: OpenReads
+  readonly watches: WatchRequests
+  readonly followers: Followers
+  readonly rooms: Rooms
+  readonly absence: Absence
+  readonly damaged: DamagedRows
+  readonly wireVersions: WireVersions = new WireVersions()
+  readonly orphans: Orphans = new Orphans()
+  protected readonly damagedAtStart: readonly Uint8Array[]
+
+  constructor(options: RingPeerOptions) {
+    const { own, contactRow } = options
+    this.self = options.signer.peerId
+    this.random = options.random
+    this.io = new Io(options.random.fork('tokens').uint32())
+    this.fixedRows = options.fixedRows ?? []
+    this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
+    this.writeCheck = options.writeCheck ?? { judge: undefined }
+    this.meetsAtRelays = options.meetsAtRelays === true
+    this.witness = new Witness(this)
+    this.equivocations = new Equivocations(this)
+    this.gate = new Gate(this, options)
+    this.revocations = new Revocations(this, options)
+    this.cutoffs = new Cutoffs(this, options)
+    this.time = new ClusterTime(contactRow, options.tombstoneGraceMs)
+    this.clocks = new ServerClocks(this)
+    this.detector = new FailureDetector(this)
+    this.rpc = new Rpc(this)
+    this.neighbourhood = new Neighbourhood(this, options)
+    this.membership = new Membership(this, options)
+    this.viewPolling = new ViewPolling(this)
+    this.recognition = new Recognition(this)
+    this.affinity = own.durable ? undefined : new Affinity()
+    this.reads = new OpenReads(this)
+    this.watches = new WatchRequests(this)
+    this.followers = new Followers(this)
+    this.rooms = new Rooms(this)
+    this.absence = new Absence(this, contactRow)
+    this.damaged = new DamagedRows(this)
+    this.damagedAtStart = options.damagedRows ?? []
+  }
+
+  abstract start(): void
+
+  /** Leaves for good. `heirs` are the other members at the time when it was asked to. */
+  abstract leave(heirs: readonly PeerId[]): void
+
+  put(call: number, put: PutCall): void {
+    new PutRequest(this, call, put).start()
+  }
+
+  /** The caller has stopped waiting, and gets no `settle` effect. */
+  abandon(call: number): void {
+    this.reads.byCall.get(call)?.end()
+    this.puts.get(call)?.end()
+  }
+
+  receive(from: PeerId, message: Message): void {
+    const isMember = this.gate.isMember(from)
+    if (isMember && from !== this.self) {
+      const forgery = forgeryIn(message)
+      if (forgery !== undefined)
+        return this.witness.accuse(forgery.kind, from, forgery.evidence, forgery.key)
+      this.absence.met(from)
+      this.detector.heard(from)
+      this.clocks.heard(from)
+    }
+    try {
+      const allowed = isMember ? message : this.fromClient(from, message)
+      if (allowed === undefined) return
+      if (isReply(allowed)) this.rpc.replied(from, allowed)
+      else this.dispatch(from, allowed)
+    } catch (error) {
+      if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
+      this.io.count(`refused.${error.code}`)
+    }
+  }
+
+  protected dispatch(from: PeerId, message: Exclude<Message, Reply>): void {
+    switch (message.type) {
+      case 'ping':
+        return this.absence.pinged(from, message)
+      case 'pong':
+        this.member?.evictions.seen(message.seen)
+        return this.absence.ponged(from, message)
+      case 'view-summary':
+      case 'view-records':
+        return this.recognition.receive(from, message)
+      case 'recognise':
+        return this.recognition.answer(from, message)
+      case 'tickets':
+        this.revocations.receive(from, message)
+        return this.gate.renewed(from, message.ticket)
+      case 'cutoffs':
+        return this.cutoffs.receive(from, message)
+      case 'clock':
+        return message.wallMs === 0
+          ? this.clocks.tell(from, message.askedMs)
+          : this.clocks.told(from, message)
+      case 'visit':
+        return this.member?.hosting.visit(from, message)
+      case 'list-changed':
+        return this.followers.pushed(from, message)
+      default:
+        return this.serve(from, message)
+    }
+  }
+
+  /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
+  protected abstract fromClient(from: PeerId, message: Message): Message | undefined
+
+  /** Takes a message about the copies that this peer holds. */
+  protected abstract serve(from: PeerId, message: OwnerMessage): void
+
+  /** A connection to an admitted peer opened. `greeting` is from its hello. */
+  connected(peer: PeerId, greeting: Greeting | undefined): void {
+    if (greeting?.version !== undefined) this.wireVersions.set(peer, greeting.version)
+    const isMember = this.gate.connected(peer, greeting)
+    this.clocks.tell(peer)
+    this.revocations.connected(peer)
+    this.cutoffs.connected(peer)
+    if (!isMember) return
+    this.absence.met(peer, greeting?.timeMs)
+    this.recognition.connected(peer, greeting?.member, greeting?.members)
+    this.detector.connected(peer)
+    this.reviewFeeds()
+    this.rooms.review(peer)
+  }
+
+  disconnected(peer: PeerId): void {
+    this.wireVersions.delete(peer)
+    this.gate.disconnected(peer)
+    this.recognition.disconnected(peer)
+    this.clocks.disconnected(peer)
+    this.detector.disconnected(peer)
+    if (this.view.get(peer) === undefined) this.detector.forget(peer)
+    this.followers.disconnected(peer)
+    for (const lease of this.watches.leases.values()) lease.unsent(peer)
+    this.rooms.review(peer)
+    // A suspect could still have answered on that connection.
+    for (const put of this.puts.values()) put.unreachable(peer)
+  }
+
+  /** A client reaches the other members through these, or none of them. */
+  useGateways(gateways: readonly PeerId[]): void {
+    const before = this.view.present.map(peer => ({
+      peer,
+      wasDistant: this.neighbourhood.isDistant(peer),
+      wasReachable: this.isReachable(peer)
+    }))
+    this.neighbourhood.useGateways(gateways)
+    for (const { peer, wasDistant, wasReachable } of before) {
+      if (!wasDistant && this.neighbourhood.isDistant(peer)) this.detector.trust(peer)
+      else if (wasReachable && !this.isReachable(peer)) this.reachabilityChanged(peer, false)
+    }
+  }
+
+  /** The time has reached `io.deadline()`. */
+  wake(): void {
+    this.io.wake()
+  }
+
+  // Events of one machine that concern others.
+
+  abstract viewsAgreed(): void
+
+  /** The disk is an older state of itself. */
+  abstract rolledBack(replica: ReplicaId): void
+
+  reachabilityChanged(peer: PeerId, reachable: boolean): void {
+    this.io.report({ type: 'reachability', peer, reachable })
+    this.rooms.review(peer)
+    if (reachable) this.peerReachable(peer)
+    else {
+      this.rpc.unreachable(peer)
+      this.peerUnreachable(peer)
+    }
+    this.reviewFeeds()
+  }
+
+  membersChanged(peers: readonly PeerId[]): void {
+    const { areOtherRings, hopeful } = this.neighbourhood.update(this.view, peers)
+    if (areOtherRings) {
+      this.ringsChanged()
+      for (const request of this.openRequests()) request.ringChanged?.()
+      this.reviewFeeds()
+    }
+    for (const peer of hopeful) this.detector.trust(peer)
+  }
+
+  protected peerReachable(peer: PeerId): void {
+    for (const request of this.openRequests()) request.reachable(peer)
+  }
+
+  protected peerUnreachable(peer: PeerId): void {
+    for (const request of this.openRequests()) request.unreachable(peer)
+  }
+
+  protected ringsChanged(): void {
+    this.rooms.review()
+  }
+
+  protected reviewFeeds(): void {
+    this.followers.review()
+  }
+
+  protected *openRequests(): Iterable<OpenRequest> {
+    for (const open of [this.puts, this.reads.byCall, this.watches.leases]) yield* open.values()
+  }
+
+  // The cluster as this peer sees it.
+
+  get view(): MembershipView {
+    return this.membership.view
+  }
+
+  get status(): MemberStatus {
+    return this.membership.status
+  }
+
+  /** True while a member joins or leaves. */
+  get isMoving(): boolean {
+    const { serving, next } = this.rings()
+    return serving !== next
+  }
+
+  ring(): Ring {
+    return this.neighbourhood.rings.next
+  }
+
+  rings(): Rings {
+    return this.neighbourhood.rings
+  }
+
+  opinion(peer: PeerId): 'self' | 'reachable' | 'suspect' | 'unknown' {
+    return peer === this.self ? 'self' : this.detector.opinion(peer)
+  }
+
+  isReachable(peer: PeerId): boolean {
+    return peer === this.self || this.detector.isReachable(peer)
+  }
+
+  isDurable(peer: PeerId): boolean {
+    return this.view.get(peer)?.durable === true
+  }
+
+  isJoining(peer: PeerId): boolean {
+    return this.view.get(peer)?.status === 'joining'
+  }
+
+  isLeaving(): boolean {
+    return this.status === 'leaving'
+  }
+
+  isClosed(): boolean {
+    return this.absence.rejoin !== undefined
+  }
+}

@@ -1,0 +1,140 @@
+/** Translates each call of Better Auth into a query, and its result back. */
+import { APIError, BASE_ERROR_CODES } from 'better-auth'
+import type { AdapterFactoryCustomizeAdapterCreator } from 'better-auth/adapters'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Queries } from './queries.ts'
+import { userTable, type Row } from './schema.ts'
+import type { OnChange, Tables } from './tables.ts'
+import type { Increments } from './undo-log.ts'
+import type { Where } from './where.ts'
+
+interface CallParts {
+  readonly tables: Tables
+  readonly queries: Queries
+  readonly beforeWrite: (table: string) => void
+  /** Resolves when what has been written would survive the loss of this machine. */
+  readonly saved: () => Promise<void> | undefined
+}
+
+interface Call {
+  readonly model: string
+  readonly modelKey?: string | undefined
+  readonly where?: Where | undefined
+  readonly increment?: Increments | undefined
+  readonly select?: readonly string[] | undefined
+}
+
+export function callsOf({
+  tables,
+  queries,
+  beforeWrite,
+  saved
+}: CallParts): AdapterFactoryCustomizeAdapterCreator {
+  return ({ schema, getDefaultModelName, getFieldName }) => {
+    const tableOf = ({ model, modelKey }: Call): string => modelKey ?? getDefaultModelName(model)
+    const storedName = (call: Call, field: string): string =>
+      getFieldName({ model: tableOf(call), field })
+
+    /** As in SQL, a field without a value is `null`. The caller chooses the type of the result. */
+    function shown(call: Call, row: Row | undefined): never {
+      const { select = [] } = call
+      const names =
+        select.length > 0
+          ? select.map(field => storedName(call, field))
+          : [
+              'id',
+              ...Object.entries(schema[tableOf(call)]?.fields ?? {}).map(
+                ([name, { fieldName }]) => fieldName ?? name
+              )
+            ]
+      return (
+        row ? Object.fromEntries(names.map(name => [name, row[name] ?? null])) : null
+      ) as never
+    }
+
+    const tracked = <Result>(writing: Promise<Result>): Promise<Result> =>
+      queries.undoLog?.track(writing) ?? writing
+
+    /** Without `change`, it removes the rows. */
+    async function write<Result>(
+      call: Call,
+      query: (...all: Parameters<Queries['writeOne']>) => Promise<Result>,
+      change?: (row: Row) => Row
+    ): Promise<Result> {
+      const [table, where] = [tableOf(call), whereOf(call)]
+      beforeWrite(table)
+      const log: OnChange = step => queries.undoLog?.add({ ...step, increments: call.increment })
+      const result = await tracked(
+        query(table, where, id =>
+          change
+            ? tables.update(table, id, where, change, log)
+            : tables.remove(table, id, where, log)
+        )
+      )
+      const hasWritten = result !== undefined && result !== 0
+      if (hasWritten && mustBeSaved(table, change === undefined)) await saved()
+      return result
+    }
+    const [one, all] = [queries.writeOne.bind(queries), queries.writeAll.bind(queries)]
+
+    return {
+      create: async call => {
+        const table = tableOf(call)
+        const row = call.data as unknown as Row
+        beforeWrite(table)
+        await tracked(queries.create(table, row)).catch(tellIfUserExists)
+        if (mustBeSaved(table, false)) await saved()
+        return shown(call, row)
+      },
+      findOne: async call => shown(call, await queries.first(tableOf(call), whereOf(call))),
+      findMany: async call => {
+        const sortBy = call.sortBy && { ...call.sortBy, field: storedName(call, call.sortBy.field) }
+        const rows = await queries.page(tableOf(call), whereOf(call), { ...call, sortBy })
+        return rows.map(row => shown(call, row))
+      },
+      count: call => queries.count(tableOf(call), whereOf(call)),
+      update: async call =>
+        shown(call, await write(call, one, row => ({ ...row, ...call.update }))),
+      updateMany: call => write(call, all, row => ({ ...row, ...call.update })),
+      incrementOne: async call =>
+        shown(
+          call,
+          await write(call, one, row => ({ ...raised(row, call.increment), ...call.set }))
+        ),
+      delete: async call => {
+        if (call.where.length > 0) await write(call, all)
+      },
+      deleteMany: call => write(call, all),
+      consumeOne: async call => shown(call, await write(call, one))
+    }
+  }
+}
+
+/** A login that is lost with its machine is only made again. One that has ended must stay so. */
+const mustBeSaved = (table: string, isRemoval: boolean): boolean =>
+  table === 'session' || table === 'verification' ? isRemoval : table !== 'rateLimit'
+
+/** Better Auth converts a single value to its stored form, but not the values of `in`. */
+const whereOf = ({ where = [] }: Call): Where =>
+  where.map(each =>
+    Array.isArray(each.value) ? { ...each, value: each.value.map(storedForm) } : each
+  )
+
+function storedForm(value: unknown): unknown {
+  if (value instanceof Date) return value.toISOString()
+  return typeof value === 'boolean' ? Number(value) : value
+}
+
+function raised(row: Row, steps: Increments): Row {
+  const sums = Object.entries(steps).map(
+    ([field, step]) => [field, Number(row[field] ?? 0) + step] as const
+  )
+  return { ...row, ...Object.fromEntries(sums) }
+}
+
+/** The loser of two sign-ups at once gets the answer that she would have got a moment later. */
+function tellIfUserExists(error: unknown): never {
+  if (isStoreError(error) && error.details['table'] === userTable && 'taken' in error.details)
+    throw APIError.from('UNPROCESSABLE_ENTITY', BASE_ERROR_CODES.USER_ALREADY_EXISTS)
+  throw error
+}

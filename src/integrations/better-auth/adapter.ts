@@ -1,0 +1,98 @@
+/** The tables of the store, behind the interface that Better Auth has for a database. */
+import type { BetterAuthOptions } from 'better-auth'
+import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { backedUp } from '../../store/support/backed-up.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
+import { callsOf } from './adapter-calls.ts'
+import { schemaOf } from './declared-schema.ts'
+import { abandonedAfterMs } from './notes.ts'
+import { Queries } from './queries.ts'
+import { checkedName, defaultName, listOf } from './store.ts'
+import { Tables } from './tables.ts'
+import { mustBeSupported, runningVersion } from './version.ts'
+
+/** What the adapter needs of a back end. The result of `startServer` has both. */
+export interface AccountsServer {
+  /** The app server's own peer. */
+  readonly peer: Peer
+  /** Called with the user's id when one of her logins has ended, so that its open pages stop too. */
+  readonly renew?: ((user: string) => Promise<void>) | undefined
+}
+
+/** The options of `dynameshAdapter`. */
+export interface AccountsOptions {
+  /** Names a separate set of accounts in the same store, such as those of development. @default 'main' */
+  readonly name?: string | undefined
+}
+
+const config = {
+  adapterId: 'dynamesh',
+  supportsBooleans: false,
+  supportsDates: false,
+  supportsNumericIds: false
+}
+
+/**
+ * Makes the option `database` of Better Auth, which then keeps its users, logins and tokens in the
+ * store. Every app server has them, and so has the backup. There are no migrations to run.
+ *
+ * @throws StoreError `ERR_OPTIONS`
+ * @example const database = dynameshAdapter(mesh)
+ */
+export function dynameshAdapter(
+  server: AccountsServer,
+  options?: AccountsOptions
+): (authOptions: BetterAuthOptions) => DBAdapter {
+  const { peer, renew } = Object(server) as Partial<AccountsServer>
+  if (typeof peer?.range !== 'function')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'dynameshAdapter takes the awaited result of startServer, or { peer }.'
+    )
+  const reader = new OptionReader('dynameshAdapter options', options, ['name'])
+  const name = reader.text('name', defaultName, 256)
+  reader.finish()
+  const store = { peer, surroundings: realSurroundings, name: checkedName(name) }
+
+  return authOptions => {
+    mustBeSupported(runningVersion())
+    const schema = schemaOf(authOptions)
+    const userField = authOptions.session?.fields?.userId ?? 'userId'
+    const tables = new Tables(store, schema, (table, row) =>
+      table === 'session' ? renew?.(String(row[userField])) : undefined
+    )
+    let tidyAtMs = 0
+    const beforeWrite = (table: string): void => {
+      // The version may not have been noted when the adapter was opened.
+      mustBeSupported(runningVersion())
+      mustHaveDurableOwners(peer, [listOf(store, table), 'any'])
+      if (Date.now() < tidyAtMs) return
+      tidyAtMs = Date.now() + abandonedAfterMs
+      // The notes stay until this has succeeded.
+      tables.finishAbandoned().catch(() => undefined)
+    }
+    const adapterOn = (queries: Queries): DBAdapter => {
+      // A transaction waits for the backup once, at its end.
+      const saved = (): Promise<void> | undefined =>
+        queries.isTransaction ? undefined : backedUp(peer)
+      const adapter = callsOf({ tables, queries, beforeWrite, saved })
+      return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
+    }
+    const transaction: DBAdapter['transaction'] = async work => {
+      const queries = new Queries(tables, schema, true)
+      try {
+        const result = await work(adapterOn(queries))
+        await queries.end(true)
+        await backedUp(peer)
+        return result
+      } finally {
+        await queries.end(false)
+      }
+    }
+    return adapterOn(new Queries(tables, schema, false))
+  }
+}

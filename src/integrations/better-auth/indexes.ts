@@ -1,0 +1,172 @@
+/**
+ * The indexes of a table. An entry is written before its row and deleted after it, so an index may
+ * name too many rows, but never too few. It has a hash of the value, and no address or token.
+ */
+import type { Context } from '../../store/api/keys.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { hashOf } from '../../app/model/ids.ts'
+import { forEach } from '../../app/members/memberships.ts'
+import { Register, type Stored } from './register.ts'
+import type { Index, Row } from './schema.ts'
+import { itemsOf, listOf, type Key, type Store } from './store.ts'
+import { folded, isAlternative, valuesOf, type Where } from './where.ts'
+
+type Fields = Index['fields']
+
+/** For the fields of each index that any server has asked for, whether it has all rows. */
+type Catalog = ReadonlyMap<string, boolean>
+
+const rowsPerStep = 500
+
+export class Indexes {
+  readonly #store: Store
+  readonly #table: string
+  readonly #declared: readonly Index[]
+  #building: Promise<void> | undefined
+
+  constructor(store: Store, table: string, declared: readonly Index[]) {
+    this.#store = store
+    this.#table = table
+    // The narrowest index serves a query.
+    this.#declared = declared.toSorted(
+      (a, b) => Number(b.isUnique) - Number(a.isUnique) || b.fields.length - a.fields.length
+    )
+  }
+
+  /** Resolves when the declared indexes have all rows, also those that are older than an index. */
+  built(): Promise<void> {
+    return (this.#building ??= this.#build().catch((error: unknown) => {
+      this.#building = undefined
+      throw error
+    }))
+  }
+
+  /** The indexes that any server uses. During a deploy, another may have more than this one. */
+  async inUse(): Promise<readonly Fields[]> {
+    return [...(await this.#readCatalog()).catalog.keys()].map(name => name.split(','))
+  }
+
+  entriesOf(row: Row | undefined, indexes: readonly Fields[]): readonly Key[] {
+    return indexes.flatMap(fields => {
+      const values = fields.map(field => row?.[field] ?? null)
+      if (row === undefined || values.includes(null)) return []
+      return [[this.#listOf(fields), `${groupOf(values)}/${row.id}`] as const]
+    })
+  }
+
+  async add(entry: Key, { expiresAtMs = Infinity }: Stored): Promise<void> {
+    const { peer } = this.#store
+    const { read, write } = majorityOf(peer)
+    const { siblings, context } = await peer.get(entry, read)
+    // A change that shortens a row's life may still fail.
+    const earlier = siblings.map(({ value, expiresAt = Infinity }) => (value ? expiresAt : 0))
+    await peer.put(entry, context, '', { ...write, expiresAt: Math.max(expiresAtMs, ...earlier) })
+  }
+
+  /**
+   * Deletes those of a row's entries that it does not need. They are read before the fence, so a
+   * change that needs one after all writes it again, and the delete does not cover that write.
+   */
+  async tidy(register: Register, entries: readonly Key[]): Promise<void> {
+    const { peer } = this.#store
+    const { read, write } = majorityOf(peer)
+    const found = await Promise.all(
+      entries.map(async entry => ({ entry, ...(await peer.get(entry, read)) }))
+    )
+    const row = (await register.fence())?.row
+    const needed = row === undefined ? [] : this.entriesOf(row, await this.inUse())
+    await forEach(found, async ({ entry, values, context }) => {
+      if (values.length > 0 && !hasEntry(needed, entry)) await peer.delete(entry, context, write)
+    })
+  }
+
+  /** The ids of all rows that can fit, or `undefined` if no index tells them. */
+  async idsFor(where: Where): Promise<readonly string[] | undefined> {
+    const narrowed = await this.#idsForAll(where.filter(condition => !isAlternative(condition)))
+    const alternatives = where.filter(isAlternative)
+    if (narrowed !== undefined || alternatives.length === 0) return narrowed
+    const found = await Promise.all(alternatives.map(condition => this.#idsForAll([condition])))
+    return found.every(ids => ids !== undefined) ? found.flat() : undefined
+  }
+
+  async idsWith(fields: Fields, values: readonly unknown[]): Promise<readonly string[]> {
+    const group = groupOf(values)
+    const ids: string[] = []
+    for await (const { itemText = '' } of itemsOf(this.#store, this.#listOf(fields), group))
+      ids.push(itemText.slice(group.length + 1))
+    return ids
+  }
+
+  async #idsForAll(where: Where): Promise<readonly string[] | undefined> {
+    const named = (name: string): readonly unknown[] | undefined =>
+      where
+        .filter(({ field, mode }) => field === name && (name !== 'id' || mode !== 'insensitive'))
+        .map(valuesOf)
+        .find(values => values !== undefined)
+    const ids = named('id')
+    if (ids !== undefined) return ids.filter(id => typeof id === 'string')
+    for (const { fields } of this.#declared) {
+      const [first, ...others] = fields.map(named)
+      if (first === undefined || others.some(values => values?.length !== 1)) continue
+      await this.built()
+      const found: (readonly string[])[] = []
+      await forEach(first, async value => {
+        found.push(await this.idsWith(fields, [value, ...others.flat()]))
+      })
+      return found.flat()
+    }
+    return undefined
+  }
+
+  async #build(): Promise<void> {
+    const { catalog } = await this.#readCatalog()
+    const missing = this.#declared
+      .map(({ fields }) => fields)
+      .filter(fields => catalog.get(fields.join(',')) !== true)
+    if (missing.length === 0) return
+    // From this write on, all servers make the entries of the rows that they change.
+    await this.#addToCatalog(missing, false)
+    await this.#fill(missing)
+    await this.#addToCatalog(missing, true)
+  }
+
+  /** The catalog only grows, so its siblings merge. */
+  async #readCatalog(): Promise<{ readonly catalog: Catalog; readonly context: Context }> {
+    const { peer } = this.#store
+    const { texts, context } = await peer.get(this.#catalogKey, majorityOf(peer).read)
+    const all = texts.flatMap((text = '[]') => JSON.parse(text) as [string, boolean][])
+    return { catalog: new Map(all.sort((a, b) => Number(a[1]) - Number(b[1]))), context }
+  }
+
+  async #addToCatalog(indexes: readonly Fields[], isBuilt: boolean): Promise<void> {
+    const [{ peer }, { catalog, context }] = [this.#store, await this.#readCatalog()]
+    const text = JSON.stringify([...catalog, ...indexes.map(fields => [fields.join(','), isBuilt])])
+    await peer.put(this.#catalogKey, context, text, majorityOf(peer).write)
+  }
+
+  async #fill(indexes: readonly Fields[]): Promise<void> {
+    const [list, ids] = [listOf(this.#store, this.#table), [] as string[]]
+    const enter = async (id: string): Promise<void> => {
+      const stored = await new Register(this.#store, [list, id]).fence()
+      if (stored === undefined) return
+      for (const entry of this.entriesOf(stored.row, indexes)) await this.add(entry, stored)
+    }
+    for await (const { itemText = '' } of itemsOf(this.#store, list))
+      if (ids.push(itemText) === rowsPerStep) await forEach(ids.splice(0), enter)
+    await forEach(ids, enter)
+  }
+
+  get #catalogKey(): Key {
+    return [listOf(this.#store, '@indexes'), this.#table]
+  }
+
+  #listOf(fields: Fields): string {
+    return listOf(this.#store, this.#table, 'by', fields.join(','))
+  }
+}
+
+/** In lower case, so that the index also serves a search that ignores the case. */
+const groupOf = (values: readonly unknown[]): string => hashOf(JSON.stringify(folded(values)))
+
+export const hasEntry = (entries: readonly Key[], [list, item]: Key): boolean =>
+  entries.some(entry => entry[0] === list && entry[1] === item)

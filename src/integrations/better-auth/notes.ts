@@ -1,0 +1,53 @@
+/**
+ * Notes of what a change leaves to tidy up, in case a crash cuts it off. No read depends on them:
+ * they only keep a crash from leaving index entries, or the passkeys of a deleted user, for ever.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { accountRemovalMark, signUpMark } from '../../store/support/removal-keys.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { itemsOf, listOf, type Key, type Store } from './store.ts'
+
+export interface Note {
+  readonly table: string
+  readonly id: string
+  /** The index entries that the row may not need. */
+  readonly entries: readonly Key[]
+  /** If the row is not there, the rows go that refer to these of its fields. */
+  readonly referred: Readonly<Record<string, unknown>>
+}
+
+/** A full server refuses a sign-up first, and a removal last. */
+export type Purpose = 'sign-up' | 'change' | 'removal'
+
+/** A note of this age is of a change that has been cut off. */
+export const abandonedAfterMs = 3_600_000
+
+/** Returns a function that deletes the note. */
+export async function writeNote(
+  store: Store,
+  note: Note,
+  purpose: Purpose
+): Promise<() => Promise<unknown>> {
+  const { peer, surroundings } = store
+  const { write } = majorityOf(peer)
+  const id = (purpose === 'sign-up' ? signUpMark : '') + toHex(surroundings.randomBytes(12))
+  const key = [notesList(store), id] as const
+  const text = JSON.stringify(note) + (purpose === 'removal' ? accountRemovalMark : '')
+  const { context } = await peer.put(key, null, text, write)
+  return () => peer.delete(key, context, write)
+}
+
+export async function finishAbandoned(
+  store: Store,
+  finish: (note: Note) => Promise<void>
+): Promise<void> {
+  const { peer, surroundings } = store
+  for await (const { itemText = '', siblings, context } of itemsOf(store, notesList(store))) {
+    const { text, wallTimeMs = 0 } = siblings.find(({ value }) => value) ?? {}
+    if (text === undefined || wallTimeMs + abandonedAfterMs > surroundings.wallMs()) continue
+    await finish(JSON.parse(text) as Note)
+    await peer.delete([notesList(store), itemText], context, majorityOf(peer).write)
+  }
+}
+
+const notesList = (store: Store): string => listOf(store, '@notes')

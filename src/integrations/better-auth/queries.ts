@@ -1,0 +1,147 @@
+/**
+ * The queries of Better Auth, alone or as the steps of one of its transactions.
+ *
+ * The store has no transactions, so each step counts by itself, and a failure undoes the steps. But
+ * after a crash, a user without a password would block her address. So a transaction holds a new
+ * user back until the first row that refers to her, and stores the two together.
+ */
+import { forEach } from '../../app/members/memberships.ts'
+import { userTable, type Row, type Schema } from './schema.ts'
+import type { Tables } from './tables.ts'
+import { UndoLog } from './undo-log.ts'
+import { fits, order, type Where } from './where.ts'
+
+export interface Page {
+  readonly sortBy?: { readonly field: string; readonly direction: 'asc' | 'desc' } | undefined
+  readonly offset?: number | undefined
+  readonly limit: number
+}
+
+/** Gives the row that was written, or `undefined` if the row no longer fits. */
+type Write = (id: string) => Promise<Row | undefined>
+
+const rowsPerStep = 1000
+
+export class Queries {
+  readonly #tables: Tables
+  readonly #schema: Schema
+  #undoLog: UndoLog | undefined
+  #newUser: Row | undefined
+
+  constructor(tables: Tables, schema: Schema, isTransaction: boolean) {
+    this.#tables = tables
+    this.#schema = schema
+    this.#undoLog = isTransaction ? new UndoLog(tables) : undefined
+  }
+
+  get isTransaction(): boolean {
+    return this.#undoLog !== undefined
+  }
+
+  get undoLog(): UndoLog | undefined {
+    return this.#undoLog
+  }
+
+  async create(table: string, row: Row): Promise<void> {
+    const user = this.#newUser
+    const refersToUser = this.#schema
+      .get(table)
+      ?.references.some(({ field, to }) => to.table === userTable && row[field] === user?.id)
+    if (user !== undefined && refersToUser === true) {
+      this.#newUser = undefined
+      await this.#tables.signUp(user, table, row)
+      // The user is removed first, so that a crash leaves no user without a password.
+      this.#undoLog?.add({ table, after: row })
+      return this.#undoLog?.add({ table: userTable, after: user })
+    }
+    if (table !== userTable || !this.isTransaction) return this.#insert(table, row)
+    await this.#storeNewUser()
+    this.#newUser = row
+  }
+
+  async first(table: string, where: Where): Promise<Row | undefined> {
+    return this.#newRows(table, where)[0] ?? this.#tables.first(table, where)
+  }
+
+  /** It keeps in memory only about as many rows as the page needs. */
+  async page(
+    table: string,
+    where: Where,
+    { sortBy, offset = 0, limit }: Page
+  ): Promise<readonly Row[]> {
+    const [rows, end] = [[] as Row[], offset + limit]
+    const sign = sortBy?.direction === 'desc' ? -1 : 1
+    const sorted = (): Row[] =>
+      sortBy ? rows.sort((a, b) => sign * order(a[sortBy.field], b[sortBy.field])) : rows
+    for await (const row of this.#find(table, where)) {
+      if (rows.push(row) >= end && sortBy === undefined) break
+      if (rows.length > 2 * end + rowsPerStep) sorted().splice(end)
+    }
+    return sorted().slice(offset, end)
+  }
+
+  async count(table: string, where: Where): Promise<number> {
+    let count = 0
+    for await (const _ of this.#find(table, where)) count++
+    return count
+  }
+
+  /** If another caller takes the first row that fits, the next one is tried. */
+  async writeOne(table: string, where: Where, write: Write): Promise<Row | undefined> {
+    if (table === userTable) await this.#storeNewUser()
+    for await (const { id } of this.#find(table, where)) {
+      const written = await write(id)
+      if (written !== undefined) return written
+    }
+    return undefined
+  }
+
+  async writeAll(table: string, where: Where, write: Write): Promise<number> {
+    if (table === userTable) await this.#storeNewUser()
+    const ids: string[] = []
+    let count = 0
+    const step = (): Promise<void> =>
+      forEach(ids.splice(0), async id => {
+        if ((await write(id)) !== undefined) count++
+      })
+    for await (const { id } of this.#find(table, where))
+      if (ids.push(id) === rowsPerStep) await step()
+    await step()
+    return count
+  }
+
+  /** Work that the transaction has started may still make queries afterwards. */
+  async end(hasSucceeded: boolean): Promise<void> {
+    if (hasSucceeded) await this.#storeNewUser()
+    else await this.#undoLog?.rollBack()
+    this.#newUser = this.#undoLog = undefined
+  }
+
+  async #insert(table: string, row: Row): Promise<void> {
+    await this.#tables.insert(table, row)
+    this.#undoLog?.add({ table, after: row })
+  }
+
+  async #storeNewUser(): Promise<void> {
+    const user = this.#newUser
+    this.#newUser = undefined
+    if (user !== undefined) await this.#insert(userTable, user)
+  }
+
+  async *#find(table: string, where: Where): AsyncIterable<Row> {
+    yield* this.#newRows(table, where)
+    if (!this.#isCleanUp(table, where)) yield* this.#tables.find(table, where)
+  }
+
+  #newRows(table: string, where: Where): readonly Row[] {
+    return table === userTable && this.#newUser && fits(this.#newUser, where) ? [this.#newUser] : []
+  }
+
+  /** Within a login, Better Auth scans for expired tokens. The store deletes those by itself. */
+  #isCleanUp(table: string, [only, ...others]: Where): boolean {
+    if (table !== 'verification' || only?.operator !== 'lt' || others.length > 0) return false
+    return (
+      only.field === this.#schema.get(table)?.expiry && Date.parse(String(only.value)) <= Date.now()
+    )
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * The key of one row. It changes by the Paxos of `agree`, with two additions (see `README.md`):
+ * an agreed state is marked, so that one `get` reads it, and the key of a removed row is deleted.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { accountRemovalMark } from '../../store/support/removal-keys.ts'
+import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { takenOf } from '../../app/agree/agree.ts'
+import { compare, includes, type Ballot } from '../../app/agree/ballots.ts'
+import {
+  authorOf,
+  empty,
+  majorityOf,
+  merged,
+  Paxos,
+  stateIn,
+  type State
+} from '../../app/agree/paxos.ts'
+import type { Row } from './schema.ts'
+import type { Item, Key, Store } from './store.ts'
+import { inTurn } from './turns.ts'
+
+export interface Stored {
+  readonly format: 1
+  readonly row: Row
+  /** When the store deletes the row by itself, in milliseconds since 1970. */
+  readonly expiresAtMs?: number | undefined
+  /** A row that a sign-up wrote before its user counts only if that user exists. */
+  readonly needsUser?: string | undefined
+}
+
+export interface Changed {
+  readonly before: Stored | undefined
+  readonly after: Stored | undefined
+}
+
+/** It runs in each round, after the promise. Returning its argument changes nothing. */
+type Change = (old: Stored | undefined) => Promise<Stored | undefined> | Stored | undefined
+
+/**
+ * A key without a row is `undefined` if it has never had one. It is `removing` while the remover may
+ * not know yet that it has succeeded, and `removed` from then on.
+ */
+type Value = Stored | 'removing' | 'removed' | undefined
+
+interface RowState extends State {
+  readonly value?: Value
+  readonly isAgreed?: boolean
+}
+
+interface Reading {
+  readonly state: RowState
+  readonly context: Context
+  /** A late write has put the bytes of a removed row beside its delete. */
+  readonly hasRemains: boolean
+}
+
+/** Only a crash or a race leaves ballots without a row. They outlast a server's outage. */
+const ballotsKeptMs = 7 * 24 * 3_600_000
+/**
+ * The first 24 digits of a request id are the caller's. A delete has there whether the key has had a
+ * row, and the round and the tie-breaker of its ballot.
+ */
+const formOfDelete = /^(.)(.{7})(.{16})/
+
+const looks = { most: 10, firstMs: 10, longestMs: 500 }
+
+export class Register {
+  readonly #store: Store
+  readonly #key: Key
+  readonly #isRemoval: boolean
+
+  /** The writes of a removal may use the last reserve of a full server. */
+  constructor(store: Store, key: Key, isRemoval = false) {
+    this.#store = store
+    this.#key = key
+    this.#isRemoval = isRemoval
+  }
+
+  /** The agreed row. `item` is the key as a majority has just given it in a range. */
+  async read(item?: Item): Promise<Stored | undefined> {
+    const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
+    if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
+    return this.#inTurn(() => this.fence())
+  }
+
+  /** Reads the row, and makes every change that is under way either count now, or begin again. */
+  async fence(): Promise<Stored | undefined> {
+    const { state, hasRemains } = await this.#read()
+    if (isQuiet(state) && !hasRemains) return rowIn(state.value)
+    // It waits for no turn, because two changes may fence each other. So it is an author of its own.
+    return (await this.#propose({}, old => old)).after
+  }
+
+  /** Gives a change that is under way about two seconds to end. Its proposer may have crashed. */
+  async giveWay(): Promise<void> {
+    const { surroundings } = this.#store
+    for (let look = 1; look <= looks.most && !isQuiet((await this.#read()).state); look++)
+      await pause(surroundings, backoffMs(surroundings, look, looks), new AbortController().signal)
+  }
+
+  change(change: Change): Promise<Changed> {
+    return this.#inTurn(() => this.#propose(this.#store.peer, change))
+  }
+
+  async #propose(author: object, change: Change): Promise<Changed> {
+    const { surroundings } = this.#store
+    const proposals: (Changed & { readonly ballot: Ballot })[] = []
+    let last!: Reading
+    let changed!: Changed
+    const paxos = new Paxos<Value>(
+      { surroundings, signal: new AbortController().signal },
+      {
+        read: async () => (last = await this.#read()),
+        write: (state, context) => this.#write(state as RowState, context),
+        newTieBreaker: () => authorOf(author, surroundings) + toHex(surroundings.randomBytes(2))
+      }
+    )
+    const value = await paxos.propose(async (old, { ballot, lineage }) => {
+      const before = rowIn(old)
+      // A delete has no lineage. But only the remover deletes, so a removal or an update that finds
+      // one has lost. An insert cannot tell whether it was its own row that has been removed.
+      const mayBeOwn = before ?? (old !== undefined && proposals.some(own => !own.before))
+      const taken = mayBeOwn
+        ? takenOf(proposals, lineage)
+        : proposals.find(own => includes(lineage, own.ballot) === true)
+      changed = taken ?? { before, after: await change(before) }
+      if (changed.after === changed.before) return old
+      proposals.push({ ...changed, ballot })
+      return taken === undefined ? (changed.after ?? 'removing') : old
+    })
+    const isRemover = changed.before !== undefined && changed.after === undefined
+    const isGone = value === 'removing' ? isRemover : rowIn(value) === undefined
+    // The change has taken effect. If this fails, the next reader marks the state.
+    await (isGone ? this.#delete(last) : this.#mark(last)).catch(() => undefined)
+    return changed
+  }
+
+  async #mark({ state, context }: Reading): Promise<void> {
+    const { siblings } = await this.#write({ ...state, isAgreed: true }, context)
+    if (siblings > 1 && (await this.#read()).hasRemains) await this.fence()
+  }
+
+  async #delete({ state, context }: Reading): Promise<void> {
+    const { peer } = this.#store
+    const [round, tieBreaker] = state.accepted
+    const hadRow = Number(state.value !== undefined)
+    const requestId = `${hadRow}${round.toString(16).padStart(7, '0')}${tieBreaker}`.padEnd(32, '0')
+    await peer.delete(this.#key, context, { ...majorityOf(peer).write, requestId })
+  }
+
+  #write(state: RowState, context: Context | null): Promise<{ readonly siblings: number }> {
+    const { peer, surroundings } = this.#store
+    const stored = rowIn(state.value)
+    const expiresAt = stored
+      ? (stored.expiresAtMs ?? Infinity)
+      : Math.ceil(surroundings.wallMs()) + ballotsKeptMs
+    const text = JSON.stringify(state) + (this.#isRemoval ? accountRemovalMark : '')
+    return peer.put(this.#key, context, text, { ...majorityOf(peer).write, expiresAt })
+  }
+
+  async #read(): Promise<Reading> {
+    const { peer } = this.#store
+    return readingOf(await peer.get(this.#key, majorityOf(peer).read))
+  }
+
+  /** Changes of one key in one process would only outbid each other. */
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    return inTurn(this.#store.peer, JSON.stringify(this.#key), work)
+  }
+}
+
+const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ? value : undefined)
+
+const isQuiet = ({ isAgreed, promised, accepted }: RowState): boolean =>
+  isAgreed === true && compare(promised, accepted) === 0
+
+function readingOf({ siblings, context }: Omit<Item, 'itemText'>): Reading {
+  const states: readonly RowState[] = [
+    { ...empty, value: undefined, isAgreed: true },
+    ...siblings.flatMap(stateOf)
+  ]
+  const highest = states.reduce(merged, empty) as RowState
+  const agreed = states.find(
+    ({ isAgreed, accepted }) => isAgreed === true && compare(accepted, highest.accepted) === 0
+  )
+  const state = { ...(agreed ?? highest), promised: highest.promised }
+  const stored = rowIn(state.value)
+  if (stored && (stored.format as number) !== 1)
+    throw new StoreError(
+      'ERR_STORE_VERSION',
+      'A later release has written this account. Upgrade dynamesh.'
+    )
+  return { state, context, hasRemains: !stored && states.some(({ value }) => rowIn(value)) }
+}
+
+function stateOf({ value, expiresAt, requestId }: SiblingInfo): readonly RowState[] {
+  if (value !== undefined) return [stateIn(value) as RowState]
+  if (expiresAt !== undefined) return []
+  const [, hadRow, round = '', tieBreaker = ''] = formOfDelete.exec(requestId) ?? []
+  const ballot: Ballot = [Number.parseInt(round, 16), tieBreaker]
+  return [
+    {
+      promised: ballot,
+      accepted: ballot,
+      isAgreed: true,
+      value: hadRow === '0' ? undefined : 'removed'
+    }
+  ]
+}

@@ -1,0 +1,71 @@
+/** What the accounts need of a peer, and the names of their lists. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type {
+  GetOptions,
+  GetResult,
+  PutOptions,
+  PutResult,
+  RangeEntry,
+  RangeOptions,
+  WriteOptions
+} from '../../store/api/requests.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { inTurn } from './turns.ts'
+
+export type Key = readonly [list: string, item: string]
+export type Item = Pick<RangeEntry, 'itemText' | 'siblings' | 'context'>
+
+/** A `Peer` fits this, and so does a command's way to the cluster. */
+export interface AccountsPeer extends Pick<Peer, 'ring'> {
+  get(key: Key, options: GetOptions): Promise<GetResult>
+  put(key: Key, context: Context | null, value: string, options: PutOptions): Promise<PutResult>
+  delete(key: Key, context: Context, options: WriteOptions): Promise<unknown>
+  range(
+    list: string,
+    options: RangeOptions
+  ): Promise<{ readonly entries: readonly Item[]; readonly next: Uint8Array | undefined }>
+}
+
+export interface Store {
+  readonly peer: AccountsPeer
+  readonly surroundings: Surroundings
+  /** Which of the app's sets of accounts this is. */
+  readonly name: string
+}
+
+export const defaultName = 'main'
+/** After a deploy, all tabs show their logins at once. A server would refuse that many ranges. */
+const rangesAtOnce = 16
+
+export function checkedName(name: string): string {
+  if (/^[\w-]{1,40}$/.test(name)) return name
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The name of a set of accounts must have 1 to 40 letters, digits, hyphens or underscores.'
+  )
+}
+
+export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
+  accountsPrefix + [name, ...parts].join(':')
+
+/** The items of a list, or those that begin with `group` and a slash, as a majority has them. */
+export async function* itemsOf(
+  { peer, surroundings }: Store,
+  list: string,
+  group?: string
+): AsyncIterable<Item> {
+  const [line = 0] = surroundings.randomBytes(1)
+  // The digit 0 follows the slash.
+  const to = group && `${group}0`
+  let from: string | Uint8Array | undefined = group && `${group}/`
+  do {
+    const options: RangeOptions = { ...majorityOf(peer).read, from, to, limit: 500 }
+    const page = await inTurn(peer, `range ${line % rangesAtOnce}`, () => peer.range(list, options))
+    yield* page.entries
+    from = page.next
+  } while (from !== undefined)
+}

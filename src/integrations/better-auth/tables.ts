@@ -1,0 +1,357 @@
+/** Rows with unique fields and foreign keys, on the keys of the store. `README.md` says how. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { utf8Bytes } from '../../store/support/text.ts'
+import { hashOf } from '../../app/model/ids.ts'
+import { forEach } from '../../app/members/memberships.ts'
+import { hasEntry, Indexes } from './indexes.ts'
+import { abandonedAfterMs, finishAbandoned, writeNote, type Note, type Purpose } from './notes.ts'
+import { Register, type Changed, type Stored } from './register.ts'
+import { userTable, type Index, type Reference, type Row, type Schema } from './schema.ts'
+import { itemsOf, listOf, type Key, type Store } from './store.ts'
+import { inTurn } from './turns.ts'
+import { fits, type Where } from './where.ts'
+
+/** For so long, an expired link is still called expired, and not unknown. */
+const keptAfterExpiryMs = 600_000
+const idBytesMax = 512
+/** A row has a profile, a key or a token. Anybody can make one by signing up. */
+const rowBytesMax = 256 * 1024
+const rowsAtOnce = 32
+const rememberedQueriesMax = 10_000
+
+/** A change that has taken effect. A new row has no `before`, and a removed row no `after`. */
+export interface RowChange {
+  readonly table: string
+  readonly before?: Row | undefined
+  readonly after?: Row | undefined
+}
+
+/** Is also told of the rows that a removal takes along, before the removed row itself. */
+export type OnChange = ((change: RowChange) => void) | undefined
+
+export class Tables {
+  readonly #store: Store
+  readonly #schema: Schema
+  readonly #onRemoved: ((table: string, row: Row) => Promise<void> | undefined) | undefined
+  readonly #indexes = new Map<string, Indexes>()
+  /** Each request asks for its login again. The id spares it the index, and the row is still read. */
+  readonly #lastFound = new RecentMap<string, string>(rememberedQueriesMax)
+
+  constructor(
+    store: Store,
+    schema: Schema,
+    onRemoved?: (table: string, row: Row) => Promise<void> | undefined
+  ) {
+    this.#store = store
+    this.#schema = schema
+    this.#onRemoved = onRemoved
+  }
+
+  /** In the order of their ids. */
+  async *find(table: string, where: Where): AsyncIterable<Row> {
+    for await (const stored of this.#candidates(table, where)) {
+      if (stored === undefined || !fits(stored.row, where)) continue
+      const { row, needsUser } = stored
+      if (needsUser === undefined || (await this.#register(userTable, needsUser).read())) yield row
+    }
+  }
+
+  /** Any row that fits. */
+  async first(table: string, where: Where): Promise<Row | undefined> {
+    const query = hashOf(JSON.stringify([table, where]))
+    const id = this.#lastFound.take(query)
+    const attempts = id === undefined ? [where] : [[{ field: 'id', value: id }, ...where], where]
+    for (const attempt of attempts)
+      for await (const row of this.find(table, attempt)) {
+        this.#lastFound.set(query, row.id)
+        return row
+      }
+    return undefined
+  }
+
+  /** Throws `ERR_CONFLICT` with the detail `taken` if another row has the id or a unique value. */
+  async insert(table: string, row: Row, needsUser?: string): Promise<void> {
+    if (!isId(row.id))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `A row of ${table} needs an id, which is a text of up to ${idBytesMax} bytes. Let Better Auth generate the ids.`
+      )
+    const purpose = table === userTable ? 'sign-up' : 'change'
+    const stored = { ...this.#stored(table, row), needsUser }
+    const unique = (this.#schema.get(table)?.indexes ?? []).filter(
+      ({ isUnique, fields }) => isUnique && fields.every(field => (row[field] ?? null) !== null)
+    )
+    const { before } = await this.#afterRivals(table, row, unique, () =>
+      this.#write(table, row.id, purpose, old => old ?? stored)
+    )
+    if (before !== undefined) throw takenError(table, ['id'])
+    if (needsUser === undefined && stored.expiresAtMs === undefined)
+      await this.#mustHaveParents(table, row)
+  }
+
+  /** Adds a user and her first way to log in, such as a password. Readers see both or neither. */
+  async signUp(user: Row, table: string, row: Row): Promise<void> {
+    const { surroundings } = this.#store
+    // Otherwise the row would count at once, as a way into that other user's account.
+    if (await this.first(userTable, [{ field: 'id', value: user.id }]))
+      throw takenError(userTable, ['id'])
+    const note = { table: userTable, id: user.id, entries: [], referred: { id: user.id } }
+    const lateMs = surroundings.wallMs() + abandonedAfterMs / 2
+    const deleteNote = await writeNote(this.#store, note, 'sign-up')
+    try {
+      await this.insert(table, row, user.id)
+      if (surroundings.wallMs() > lateMs)
+        throw new StoreError('ERR_ABORTED', 'This sign-up has taken too long. Try again.')
+      await this.insert(userTable, user)
+    } catch (error) {
+      await this.#finish(note).then(deleteNote).catch(leftToNote)
+      throw error
+    }
+    await deleteNote().catch(leftToNote)
+  }
+
+  /** Changes the row if it still fits, and returns it as it then is. */
+  async update(
+    table: string,
+    id: string,
+    where: Where,
+    change: (row: Row) => Row,
+    onChange?: OnChange
+  ): Promise<Row | undefined> {
+    const { before, after } = await this.#write(table, id, 'change', old => {
+      if (old === undefined || !fits(old.row, where)) return old
+      const row = change(old.row)
+      if (row.id === id) return this.#stored(table, row)
+      throw new StoreError('ERR_USAGE', `The id of a row of ${table} cannot change. Add a new row.`)
+    })
+    if (after === before) return undefined
+    onChange?.({ table, before: before?.row, after: after?.row })
+    return after?.row
+  }
+
+  /** Removes the row if it still fits. Of several callers, one gets it. */
+  async remove(
+    table: string,
+    id: string,
+    where: Where,
+    onChange?: OnChange
+  ): Promise<Row | undefined> {
+    const { before, after } = await this.#write(
+      table,
+      id,
+      'removal',
+      old => (old && fits(old.row, where) ? undefined : old),
+      onChange
+    )
+    if (before === undefined || after !== undefined) return undefined
+    onChange?.({ table, before: before.row })
+    await this.#onRemoved?.(table, before.row)
+    return before.row
+  }
+
+  /** Tidies up after the changes that a crash has cut off. */
+  finishAbandoned(): Promise<void> {
+    return finishAbandoned(this.#store, note => this.#finish(note))
+  }
+
+  async *#candidates(table: string, where: Where): AsyncIterable<Stored | undefined> {
+    const found = await this.#indexesOf(table).idsFor(where)
+    if (found === undefined) {
+      for await (const item of itemsOf(this.#store, listOf(this.#store, table)))
+        yield await this.#register(table, item.itemText ?? '').read(item)
+      return
+    }
+    const ids = [...new Set(found)].filter(isId).sort()
+    for (let at = 0; at < ids.length; at += rowsAtOnce)
+      yield* await Promise.all(
+        ids.slice(at, at + rowsAtOnce).map(id => this.#register(table, id).read())
+      )
+  }
+
+  /**
+   * Inserts of one unique value fence each other, at a cost that grows with the square of their
+   * number. So those of this process take turns, and all but the first only read the winner's row.
+   */
+  #afterRivals(
+    table: string,
+    row: Row,
+    [index, ...others]: readonly Index[],
+    write: () => Promise<Changed>
+  ): Promise<Changed> {
+    if (index === undefined) return write()
+    const where = index.fields.map(field => ({ field, value: row[field] }))
+    const line = JSON.stringify([listOf(this.#store, table), where])
+    return inTurn(this.#store.peer, line, async hasWaited => {
+      if (hasWaited && (await this.first(table, where))) throw takenError(table, index.fields)
+      return this.#afterRivals(table, row, others, write)
+    })
+  }
+
+  async #write(
+    table: string,
+    id: string,
+    purpose: Purpose,
+    change: (old: Stored | undefined) => Stored | undefined,
+    onCascade?: OnChange
+  ): Promise<Changed> {
+    await this.#indexesOf(table).built()
+    const rounds: { readonly note: Note; deleteNote?: () => Promise<unknown> }[] = []
+    const tidyUp = async (): Promise<void> => {
+      // A round that has failed early has left its promise.
+      if (rounds.length === 0) await this.#register(table, id, 'removal').fence()
+      for (const { note, deleteNote } of rounds)
+        await this.#finish(note, onCascade).then(deleteNote)
+    }
+    try {
+      const changed = await this.#register(table, id, purpose).change(async before => {
+        const after = change(before)
+        if (after === before) return before
+        const { added, note } = await this.#plan(table, id, { before, after })
+        // The entries of a row that expires go with it, also after a crash.
+        const needsNote =
+          (after ?? before)?.expiresAtMs === undefined &&
+          (note.entries.length > 0 || after === undefined)
+        rounds.push(
+          needsNote ? { note, deleteNote: await writeNote(this.#store, note, purpose) } : { note }
+        )
+        if (after === undefined) return undefined
+        await forEach(added, entry => this.#indexesOf(table).add(entry, after))
+        await this.#mustBeUnique(table, before?.row, after.row)
+        return after
+      })
+      // A new row that took one round needs all the entries that were written for it.
+      const isTidy =
+        changed.before === undefined && changed.after !== undefined && rounds.length === 1
+      await (isTidy ? rounds[0]?.deleteNote?.() : tidyUp())?.catch(leftToNote)
+      return changed
+    } catch (error) {
+      await tidyUp().catch(leftToNote)
+      throw error
+    }
+  }
+
+  /** The entries to write before a change, and what to look at after it. */
+  async #plan(
+    table: string,
+    id: string,
+    { before, after }: Changed
+  ): Promise<{ readonly added: readonly Key[]; readonly note: Note }> {
+    const indexes = this.#indexesOf(table)
+    const inUse = await indexes.inUse()
+    const [old, next] = [
+      indexes.entriesOf(before?.row, inUse),
+      indexes.entriesOf(after?.row, inUse)
+    ]
+    const added = next.filter(
+      entry => !hasEntry(old, entry) || before?.expiresAtMs !== after?.expiresAtMs
+    )
+    const entries = [...added, ...old.filter(entry => !hasEntry(next, entry))]
+    const fields = after === undefined ? this.#referencesTo(table).map(({ to }) => to.field) : []
+    const referred = Object.fromEntries(fields.map(field => [field, before?.row[field]]))
+    return { added, note: { table, id, entries, referred } }
+  }
+
+  /**
+   * Ada and Ben sign up with one address. Each has written an index entry by now, so at least one
+   * sees the other's. If Ben does, his fence either finds Ada's row, or makes her begin again.
+   */
+  async #mustBeUnique(table: string, before: Row | undefined, row: Row): Promise<void> {
+    for (const { fields, isUnique } of this.#schema.get(table)?.indexes ?? []) {
+      const values = fields.map(field => row[field] ?? null)
+      const hasThem = (other: Row | undefined): boolean =>
+        fields.every(field => other?.[field] === row[field])
+      if (!isUnique || values.includes(null) || hasThem(before)) continue
+      for (const id of await this.#indexesOf(table).idsWith(fields, values)) {
+        const other = this.#register(table, id)
+        // If each made the other begin again, neither would get through.
+        if (id < row.id) await other.giveWay()
+        if (id !== row.id && hasThem((await other.fence())?.row)) throw takenError(table, fields)
+      }
+    }
+  }
+
+  /** It looks after the write, so either it sees that the user is deleted, or that deletion sees the row. */
+  async #mustHaveParents(table: string, row: Row): Promise<void> {
+    for (const { field, to } of this.#schema.get(table)?.references ?? []) {
+      const value = row[field] ?? null
+      if (value === null || (await this.first(to.table, [{ field: to.field, value }]))) continue
+      await this.remove(table, row.id, [])
+      throw new StoreError(
+        'ERR_NOT_FOUND',
+        `The ${field} of this row of ${table} names no ${to.table}. It may have been deleted.`
+      )
+    }
+  }
+
+  /** It may be repeated, and is right whether the change of the note has taken effect or not. */
+  async #finish({ table, id, entries, referred }: Note, onCascade?: OnChange): Promise<void> {
+    await this.#indexesOf(table).tidy(this.#register(table, id, 'removal'), entries)
+    for (const { from, field, to, onDelete } of this.#referencesTo(table)) {
+      const value = referred[to.field] ?? null
+      if (value === null || (await this.first(table, [{ field: to.field, value }]))) continue
+      const where = [{ field, value }]
+      for await (const stored of this.#candidates(from, where))
+        if (stored === undefined) continue
+        else if (onDelete === 'cascade') await this.remove(from, stored.row.id, where, onCascade)
+        else
+          await this.update(
+            from,
+            stored.row.id,
+            where,
+            row => ({ ...row, [field]: null }),
+            onCascade
+          )
+    }
+  }
+
+  #referencesTo(table: string): readonly (Reference & { readonly from: string })[] {
+    return [...this.#schema].flatMap(([from, { references }]) =>
+      references.filter(({ to }) => to.table === table).map(reference => ({ ...reference, from }))
+    )
+  }
+
+  #stored(table: string, row: Row): Stored {
+    if (utf8Bytes(JSON.stringify(row)) > rowBytesMax)
+      throw new StoreError(
+        'ERR_VALUE_TOO_LARGE',
+        `A row of ${table} may have ${rowBytesMax} bytes. Store a picture as a file.`
+      )
+    const field = this.#schema.get(table)?.expiry
+    const dueMs = field === undefined ? NaN : Date.parse(String(row[field]))
+    if (Number.isNaN(dueMs)) return { format: 1, row }
+    const nowMs = Math.ceil(this.#store.surroundings.wallMs())
+    return { format: 1, row, expiresAtMs: Math.max(dueMs, nowMs) + keptAfterExpiryMs }
+  }
+
+  #register(table: string, id: string, purpose?: Purpose): Register {
+    return new Register(this.#store, [listOf(this.#store, table), id], purpose === 'removal')
+  }
+
+  #indexesOf(table: string): Indexes {
+    const indexes =
+      this.#indexes.get(table) ??
+      new Indexes(this.#store, table, this.#schema.get(table)?.indexes ?? [])
+    this.#indexes.set(table, indexes)
+    return indexes
+  }
+}
+
+/** A request may bring any text as an id. */
+const isId = (id: unknown): boolean =>
+  typeof id === 'string' && id !== '' && id.isWellFormed() && utf8Bytes(id) <= idBytesMax
+
+/** Tidying up does not change the outcome of a call. Its note or an expiry completes it. */
+const leftToNote = (): void => {}
+
+const takenError = (table: string, fields: readonly string[]): StoreError =>
+  new StoreError(
+    'ERR_CONFLICT',
+    `Another row of ${table} has this ${fields.join(' and ')} already, which must be unique.`,
+    // Better Auth looks for these words, and then tries another way.
+    {
+      outcome: 'none',
+      cause: new Error('unique constraint'),
+      details: { table, taken: fields.join(',') }
+    }
+  )

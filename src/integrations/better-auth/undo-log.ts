@@ -1,0 +1,72 @@
+/**
+ * Rolls a failed transaction back, by writes that compensate its own. The log is in memory, so the
+ * steps of a transaction stay if a crash or an outage cuts it off.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import type { Row } from './schema.ts'
+import type { RowChange, Tables } from './tables.ts'
+
+/** What a step has added to each field that it counts in. */
+export type Increments = Readonly<Record<string, number>>
+
+interface Step extends RowChange {
+  readonly increments?: Increments | undefined
+}
+
+/** A larger transaction is not rolled back. */
+const stepsMax = 10_000
+
+export class UndoLog {
+  readonly #tables: Tables
+  readonly #steps: Step[] = []
+  readonly #writing = new Set<Promise<unknown>>()
+
+  constructor(tables: Tables) {
+    this.#tables = tables
+  }
+
+  add(step: Step): void {
+    if (this.#steps.length <= stepsMax) this.#steps.push(step)
+  }
+
+  /** One write of a `Promise.all` may fail the transaction while the others are under way. */
+  track<Result>(write: Promise<Result>): Promise<Result> {
+    this.#writing.add(write)
+    return write.finally(() => this.#writing.delete(write))
+  }
+
+  /** Never rejects, because the caller must get the error of the transaction. */
+  async rollBack(): Promise<void> {
+    await Promise.allSettled(this.#writing)
+    if (this.#steps.length > stepsMax) return
+    for (const step of this.#steps.splice(0).reverse())
+      try {
+        await this.#undo(step)
+      } catch (error) {
+        // Another request may have taken the row's unique value, or removed its parent.
+        if (!isStoreError(error) || !/^ERR_(CONFLICT|NOT_FOUND)$/.test(error.code)) return
+      }
+  }
+
+  async #undo({ table, before, after, increments = {} }: Step): Promise<void> {
+    if (before && after)
+      await this.#tables.update(table, after.id, [], row =>
+        reverted(row, before, after, increments)
+      )
+    else if (after) await this.#tables.remove(table, after.id, [])
+    // A password reset may have ended all logins and links meanwhile, and has not seen this one.
+    else if (before && table !== 'session' && table !== 'verification')
+      await this.#tables.insert(table, before)
+  }
+}
+
+/** What other requests have written or counted since then stays. */
+function reverted(row: Row, before: Row, after: Row, increments: Increments): Row {
+  const fields = Object.keys(after).map(field => {
+    const [value, increment] = [row[field], increments[field]]
+    if (isSameData(value, after[field])) return [field, before[field] ?? null] as const
+    return [field, increment === undefined ? value : Number(value) - increment] as const
+  })
+  return { ...row, ...Object.fromEntries(fields) }
+}

@@ -1,0 +1,292 @@
+/** React's hooks over the live values of a peer. */
+import { use, useEffect, useMemo, useState } from 'react'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import { firstValue, fitting } from '../../store/api/first-value.ts'
+import type {
+  InitialOption,
+  Rendered,
+  RenderedEntries,
+  RenderedEntry
+} from '../../store/api/rendered.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Presence, Visitors } from '../../store/api/presence.ts'
+import type { RefusedWrites, SyncState } from '../../store/api/sync.ts'
+import type { WatchRangeOptions } from '../../store/api/requests.ts'
+import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
+import type { Live } from '../../store/support/live.ts'
+import type { ActionDefinitions } from '../../app/actions/definition.ts'
+import type { Actions, ActionsState } from '../../app/actions/types.ts'
+import { useLive } from './use-live.ts'
+import { useEarlyRows } from './use-rendered.ts'
+import type { GroupState } from '../../store/api/group.ts'
+
+export interface ReadOptions {
+  /**
+   * Shows the nearest Suspense fallback until the first read. Without a peer nothing suspends.
+   * @default false
+   */
+  readonly suspend?: boolean | undefined
+}
+
+// A hook of the app may take its options as `Parameters<typeof useEntries>[1]`, in which the rows are
+// `unknown`. Those have a member of their own here, so that they do not make `Value` unknown too.
+type InitialEntries<Value> = InitialOption<RenderedEntries<Value> | RenderedEntries<unknown>>
+type InitialEntry<Value> = InitialOption<RenderedEntry<Value> | RenderedEntry<unknown>>
+
+export interface Synced {
+  /** `undefined` without a peer. */
+  readonly sync: SyncState | undefined
+}
+
+/**
+ * All entries in order, kept up to date. The collection may be made anew in each render: it is
+ * known by its peer, name and group. An entry that has not changed stays the same object. With a
+ * larger `limit`, what is shown stays while the rest is loaded. With `initial`, it shows rows that a
+ * server has rendered, also without a collection.
+ *
+ * @example const { entries, isKnown, sync } = useEntries(items?.in('groceries'))
+ */
+export function useEntries<Value>(
+  collection: CollectionReads<Value> | undefined,
+  {
+    suspend,
+    limit,
+    initial,
+    ...range
+  }: ReadOptions & InitialEntries<Value> & Omit<WatchRangeOptions, 'signal'> = {}
+): LiveEntries<Value> & Synced {
+  const open = (
+    each: CollectionReads<Value>,
+    rendered?: Rendered<Value>
+  ): Live<LiveEntries<Value>> =>
+    each.live({ ...range, limit, initial: rendered as RenderedEntries<Value> | undefined })
+  const state = useRead(collection, { part: range, limit, suspend, initial }, open, unknownEntries)
+  return { ...state, sync: useSyncState(collection) }
+}
+
+/**
+ * One entry, kept up to date. It takes `initial` like `useEntries`.
+ *
+ * @example const { value, isKnown, sync } = useEntry(items, 'milk')
+ */
+export function useEntry<Value>(
+  collection: CollectionReads<Value> | undefined,
+  id: string,
+  { suspend, initial }: ReadOptions & InitialEntry<Value> = {}
+): LiveEntry<Value> & Synced {
+  const state = useRead<Value, LiveEntry<Value>>(
+    collection,
+    { part: id, suspend, initial },
+    (each, rendered) =>
+      each.liveEntry(id, { initial: rendered as RenderedEntry<Value> | undefined }),
+    unknownEntry
+  )
+  return { ...state, sync: useSyncState(collection, id) }
+}
+
+/**
+ * Who is in a room. With `own`, you are too while the component is mounted. If `own` cannot be
+ * sent, the others keep your last state, and the list's `error` says why.
+ *
+ * @example const visitors = usePresence(peer, 'kitchen', { name: 'Ada', state: { typing } })
+ */
+export function usePresence<State = undefined>(
+  peer: Peer | undefined,
+  room: string,
+  own?: Parameters<Presence<State>['set']>[0]
+): Visitors<State> {
+  const presence = useMemo(() => peer?.presence<State>(room), [peer, room])
+  const [error, setError] = useState<StoreError>()
+  useEffect(() => {
+    try {
+      presence?.set(own)
+      setError(undefined)
+    } catch (cause) {
+      // React unmounts the whole page when an effect throws.
+      const failure = cause as StoreError
+      setError(known => (known?.message === failure.message ? known : failure))
+    }
+  }, [presence, comparable(own)])
+  const visitors = useLive<Visitors<State>>(presence, none)
+  return useMemo(
+    () => (error && !visitors.error ? Object.assign([...visitors], { error }) : visitors),
+    [visitors, error]
+  )
+}
+
+/** A text that changes when the value does. JSON alone writes `NaN` as `null`, and may throw. */
+function comparable(value: unknown): string {
+  try {
+    return JSON.stringify(value, (_name, part: unknown) =>
+      typeof part === 'number' && !Number.isFinite(part) ? { notFinite: String(part) } : part
+    )
+  } catch {
+    return 'no JSON'
+  }
+}
+
+/**
+ * Whether the writes of a peer or a collection are on a server: all, or those of the key or entry
+ * `id`. With the result of `actionsOf`, it is the peer's state, and waiting actions count too.
+ * With a session, all its work counts.
+ *
+ * @example <output>{useSyncState(peer)}</output>
+ */
+export function useSyncState(
+  of:
+    | Peer
+    | CollectionReads<unknown>
+    | Pick<Actions, 'sync' | 'dismiss'>
+    | Pick<Actions, 'sync'>
+    | undefined,
+  id?: string
+): SyncState | undefined {
+  const collection = of !== undefined && 'list' in of ? of : undefined
+  const sync = useMemo(
+    () =>
+      of !== undefined && 'list' in of
+        ? of.sync(id)
+        : of?.sync(id === undefined ? undefined : { key: id }),
+    [collection?.peer ?? of, collection?.list, id]
+  )
+  return useLive<SyncState | undefined>(sync, undefined)
+}
+
+/**
+ * The writes of this device that were refused for good, oldest first. Each stays until you call its
+ * `retry` or `discard`.
+ *
+ * @example const refused = useRefused(peer)
+ */
+export function useRefused(peer: Peer | undefined): RefusedWrites {
+  return useLive(peer?.refused(), none)
+}
+
+const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
+
+/**
+ * Which other members are online, and whether any of them has stored this device's edits.
+ *
+ * @example const { online, isShared } = useGroup(peer)
+ */
+export function useGroup(peer: Peer | undefined): GroupState {
+  return useLive(peer?.group(), noGroup)
+}
+
+/**
+ * The actions of this device that wait for their answers, and those that were refused.
+ *
+ * @example const { waiting, refused } = useActions(actionsOf(peer, 'ada'))
+ */
+export function useActions<Definitions extends ActionDefinitions>(
+  actions: Actions<Definitions> | undefined
+): ActionsState<Definitions> {
+  return useLive<ActionsState<Definitions>>(actions?.live(), noActions)
+}
+
+/**
+ * Why the peer has stopped, as after a sign-out in another tab. `undefined` until then.
+ *
+ * @example const reason = useStopped(peer)
+ */
+export function useStopped(peer: Peer | undefined): StoreError | undefined {
+  return useLive(peer?.stopped(), undefined)
+}
+
+const none: readonly never[] = []
+const noActions = { waiting: none, refused: none, error: undefined }
+
+type Read = Pick<LiveEntry<unknown>, 'isKnown' | 'error'>
+
+/** A live value, and the collection that made it. */
+interface Opened<Value, State> {
+  readonly collection: CollectionReads<Value>
+  readonly live: Live<State>
+  /** Resolves after the first read, for a component that suspends. */
+  readonly done?: Promise<void>
+}
+
+interface Asked extends ReadOptions, InitialOption<Rendered> {
+  readonly part: string | WatchRangeOptions
+  readonly limit?: number | undefined
+}
+
+/** What a component has drawn of one range or entry, and from what. */
+interface Drawn<Value, State> {
+  readonly rendered: Rendered<Value> | undefined
+  collection?: CollectionReads<Value> | undefined
+  state?: State
+}
+
+function useRead<Value, State extends Read>(
+  collection: CollectionReads<Value> | undefined,
+  { part, limit, initial, suspend = false }: Asked,
+  open: (collection: CollectionReads<Value>, rendered?: Rendered<Value>) => Live<State>,
+  unknown: State
+): State {
+  const name = JSON.stringify([collection?.list, part])
+  // This outlasts a change of the limit. A collection remembers what it has decoded, so the first
+  // one stays in use.
+  const drawn = useMemo(
+    (): Drawn<Value, State> => ({
+      rendered: fitting(initial, collection, part) as Rendered<Value> | undefined
+    }),
+    [collection?.peer ?? initial, name]
+  )
+  const { rendered } = drawn
+  const opened = useMemo((): Opened<Value, State> | undefined => {
+    const used = drawn.collection ?? collection
+    if (used === undefined) return undefined
+    return suspend && drawn.state === undefined && rendered === undefined
+      ? firstRead(used, `${name}${limit}`, open)
+      : { collection: used, live: open(used, rendered) }
+  }, [drawn, limit, suspend])
+  if (opened?.done !== undefined) use(opened.done)
+  const state = useLive(opened?.live, unknown)
+  // A live value knows nothing until React has subscribed to it, which is after this render. Its
+  // rendered rows lack the edits that were made before the peer was there.
+  const isFirst = rendered !== undefined && Object.is(state, firstValue(rendered))
+  const read = isRead(state) && !isFirst ? state : drawn.state
+  const early = useEarlyRows(fitting(initial, collection, part), read !== undefined)
+  useEffect(() => {
+    drawn.collection = opened?.collection
+    if (read !== undefined) drawn.state = read
+  })
+  return read ?? (early as State | undefined) ?? state
+}
+
+function isRead({ isKnown, error }: Read): boolean {
+  return isKnown || error !== undefined
+}
+
+/**
+ * React forgets the state of a component that suspends before it mounts. So its watch waits here,
+ * by peer and name.
+ */
+const firstReads = new WeakMap<object, Map<string, unknown>>()
+/**
+ * After this time a waiting watch ends. A component that is still suspended then starts another.
+ */
+const firstReadMs = 30_000
+
+function firstRead<Value, State extends Read>(
+  collection: CollectionReads<Value>,
+  name: string,
+  open: (collection: CollectionReads<Value>) => Live<State>
+): Opened<Value, State> {
+  const reads = firstReads.get(collection.peer) ?? new Map<string, unknown>()
+  firstReads.set(collection.peer, reads)
+  if (!reads.has(name)) {
+    const live = open(collection)
+    const { promise: done, resolve } = Promise.withResolvers<void>()
+    const stop = live.subscribe(state => (isRead(state) ? resolve() : undefined))
+    reads.set(name, { collection, live, done })
+    setTimeout(() => {
+      reads.delete(name)
+      stop()
+      resolve()
+    }, firstReadMs)
+  }
+  return reads.get(name) as Opened<Value, State>
+}

@@ -1,0 +1,136 @@
+/**
+ * The peers that the components of this page share, by cluster and storage.
+ *
+ * A `ticket` function usually goes by the login of the moment. So a peer may call one only while a
+ * component uses that peer: after an account switch, the peer of the former user would get the
+ * ticket of the next.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+
+export type NamedPeerOptions = PeerOptions & { readonly storage: string }
+export type CreatePeer = (options: PeerOptions) => Promise<Peer>
+type TicketSource = Exclude<PeerOptions['ticket'], string | undefined>
+
+/** An unused peer runs for at least this long, because the next route may need it. */
+const lingerMs = 1000
+/**
+ * After this time it stops although it has unsent writes. They are on its disk, and are sent when
+ * it runs again.
+ */
+const sendingMs = 10_000
+
+/**
+ * No call has failed for this key, so its sync state says only whether the peer's replica has been
+ * given to a server.
+ */
+const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
+
+const peers = new Map<string, PagePeer>()
+
+export function pagePeer(name: string, createPeer: CreatePeer): PagePeer {
+  const peer = peers.get(name) ?? new PagePeer(createPeer)
+  peers.set(name, peer)
+  return peer
+}
+
+class PagePeer {
+  readonly #createPeer: CreatePeer
+  /** The options of each mounted component. The one that rendered last is at the end. */
+  readonly #components = new Map<symbol, NamedPeerOptions>()
+  #starting: Promise<Peer> | undefined
+  /** Counts the times that the last component has gone. */
+  #releases = 0
+  #cancelStop: () => void = () => undefined
+
+  constructor(createPeer: CreatePeer) {
+    this.#createPeer = createPeer
+  }
+
+  use(component: symbol, options: NamedPeerOptions): Promise<Peer> {
+    this.#cancelStop()
+    const isInUse = this.#components.size > 0
+    this.#components.set(component, options)
+    this.#starting = this.#running(this.#starting, options, isInUse)
+    return this.#starting
+  }
+
+  rendered(component: symbol, options: NamedPeerOptions): void {
+    if (this.#components.delete(component)) this.#components.set(component, options)
+  }
+
+  release(component: symbol): void {
+    const options = this.#components.get(component)
+    this.#components.delete(component)
+    if (options === undefined || this.#components.size > 0) return
+    this.#releases += 1
+    const unused = new AbortController()
+    this.#cancelStop = () => unused.abort()
+    // A peer that did not start, or whose storage does not close, has nobody left to tell.
+    this.#starting?.then(peer => stopWhenSent(peer, options, unused.signal)).catch(() => undefined)
+  }
+
+  async #running(
+    earlier: Promise<Peer> | undefined,
+    options: NamedPeerOptions,
+    isInUse: boolean
+  ): Promise<Peer> {
+    const peer = await earlier?.catch(() => undefined)
+    const reason = peer?.stopped().snapshot()
+    // A dialog that opens after a sign-out must not fetch the user's data again.
+    if (
+      peer !== undefined &&
+      (reason === undefined || (isInUse && reason.details['isForgotten'] === true))
+    )
+      return peer
+    await peer?.stop()
+    const ticket: PeerOptions['ticket'] = request => this.#ticket(request)
+    return this.#createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
+  }
+
+  async #ticket(request: Parameters<TicketSource>[0]): Promise<string> {
+    const releases = this.#releases
+    const source = [...this.#components.values()]
+      .map(({ ticket }) => ticket)
+      .findLast(ticket => typeof ticket === 'function')
+    if (source === undefined || request.signal.aborted)
+      throw new StoreError('ERR_ABORTED', 'no component uses this peer any more')
+    const ticket = await source(request)
+    // The login may also have changed while the request was under way.
+    return releases === this.#releases ? ticket : this.#ticket(request)
+  }
+}
+
+/**
+ * A peer without a disk has the only copy of its unsent and refused writes, so it runs until they
+ * are sent or discarded.
+ */
+async function stopWhenSent(
+  peer: Peer,
+  { storage, join }: NamedPeerOptions,
+  signal: AbortSignal
+): Promise<void> {
+  for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {
+    await new Promise(resolve => setTimeout(resolve, lingerMs))
+    if (signal.aborted || peer.status().state === 'stopped') return
+    const isAlone = join === undefined && peer.members().length <= 1
+    const mayStop =
+      (storage !== 'memory' && (isAlone || unusedMs >= sendingMs)) ||
+      (await hasSentAll(peer).catch(() => false))
+    if (mayStop && !signal.aborted) return peer.stop()
+  }
+}
+
+/**
+ * The sync state alone does not tell: a failed call leaves it at `'refused'`, whether or not
+ * anything is unsent.
+ */
+async function hasSentAll(peer: Peer): Promise<boolean> {
+  const unsent = await peer.outbox()
+  const state = peer.sync().snapshot()
+  if (state === 'saving' || unsent.length > 0) return false
+  const { keys, hints } = peer.status()
+  if (state === 'on the server' || keys === 0) return true
+  return hints.length === 0 && peer.sync({ key: unwrittenKey }).snapshot() === 'on the server'
+}

@@ -1,0 +1,41 @@
+/** React's hook for a file. */
+import { useEffect, useState } from 'react'
+import type { FileReference } from '../../app/files/reference.ts'
+import type { Files, FileView } from '../../app/files/types.ts'
+
+/** What `useFile` returns. */
+export interface ShownFile extends FileView {
+  /** For `src` or `href`, when the file is ready. */
+  readonly url?: string
+}
+
+/**
+ * A URL for a file. It is released when the component unmounts or shows another file.
+ *
+ * @example const { url, state } = useFile(files, photo)
+ */
+export function useFile(
+  files: Files | undefined,
+  file: FileReference | null | undefined
+): ShownFile {
+  const name = JSON.stringify(file)
+  const [last, setLast] = useState<{ files: Files; name: string; shown: ShownFile }>()
+  useEffect(() => {
+    if (files === undefined || file === undefined || file === null) return undefined
+    let url: string | undefined
+    const unsubscribe = files.live(file).subscribe(view => {
+      if (url !== undefined) URL.revokeObjectURL(url)
+      url = view.blob && URL.createObjectURL(view.blob)
+      setLast({ files, name, shown: { ...view, ...(url && { url }) } })
+    })
+    return () => {
+      unsubscribe()
+      if (url !== undefined) URL.revokeObjectURL(url)
+      setLast(undefined)
+    }
+  }, [files, name])
+  // The render that brings another file must not show the former one.
+  return last !== undefined && last.files === files && last.name === name
+    ? last.shown
+    : { state: 'loading' }
+}

@@ -1,0 +1,55 @@
+/** React's hooks for the time in which a page has only the rows that its server has rendered. */
+import { useEffect, useInsertionEffect, useRef, useState, useSyncExternalStore } from 'react'
+import { firstValue, outdatedRows, type LiveRows } from '../../store/api/first-value.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Rendered } from '../../store/api/rendered.ts'
+import { earlyRows } from '../../app/rendered/early-rows.ts'
+import { editsOn, type CollectionOf, type EditParts, type Edits } from '../../app/rendered/edits.ts'
+import { makeWaitingEdits } from '../../app/rendered/waiting-edits.ts'
+import { neverChanges } from './use-live.ts'
+
+/**
+ * The rendered rows, with the edits that wait for the peer. Once a peer has read, they are shown no
+ * more: not after a sign-out, and not by a component that mounts later.
+ */
+export function useEarlyRows<Value>(
+  rendered: Rendered<Value> | undefined,
+  hasRead: boolean
+): LiveRows<Value> | undefined {
+  const rows = rendered && earlyRows(rendered)
+  const isOutdated = rendered !== undefined && outdatedRows.has(rendered)
+  // Another component may read a moment before this one does.
+  const onScreen = useRef<typeof rows>(undefined)
+  const shown = useSyncExternalStore(
+    rows?.shown.subscribe ?? neverChanges,
+    () =>
+      hasRead || ((isOutdated || rows?.isReplaced) && onScreen.current !== rows)
+        ? undefined
+        : rows?.shown.snapshot(),
+    () => rendered && firstValue(rendered)
+  )
+  useInsertionEffect(() => {
+    onScreen.current = shown && rows
+    if (hasRead && rows !== undefined) rows.isReplaced = true
+  })
+  return shown
+}
+
+/**
+ * `put`, `update` and `delete` of a collection with a data type, for a page that a server has
+ * rendered. Without a peer, an edit is shown at once by the hooks that have the same `initial`, and
+ * is written when the peer is there. The result is the same object in each render.
+ *
+ * @example const { update } = useEdits(peer, () => items, undefined)
+ */
+export function useEdits<Value>(
+  peer: Peer | undefined,
+  collectionOf: CollectionOf<Value>,
+  initial: Rendered<Value> | null | undefined
+): Edits<Value> {
+  const parts: EditParts<Value> = { peer, collectionOf, rendered: initial ?? undefined }
+  const latest = useRef(parts)
+  useInsertionEffect(() => void (latest.current = parts))
+  useEffect(() => peer && makeWaitingEdits(peer), [peer])
+  return useState(() => editsOn(() => latest.current))[0]
+}

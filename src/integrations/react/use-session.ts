@@ -1,0 +1,73 @@
+/** React's hooks for a session. */
+import { useEffect, useState } from 'react'
+import type { ActionDefinitions } from '../../app/actions/definition.ts'
+import { useLive } from './use-live.ts'
+import { appUrlOf } from '../../app/session/neighbours.ts'
+import { PageSession, type SessionView } from '../../app/session/page-session.ts'
+import { mustBeValid } from '../../app/session/session.ts'
+import type { Session, PageOptions, SessionProblem } from '../../app/session/types.ts'
+
+type Open = (options: PageOptions) => Promise<Session | undefined>
+
+interface Shared {
+  readonly page: PageSession
+  readonly first: PageOptions
+  /** Those of the latest render that had them, since they may have a newer token. */
+  headers?: PageOptions['headers']
+  logOut?: PageOptions['logOut']
+}
+
+const sessions: Shared[] = []
+const opening: SessionView = {
+  session: undefined,
+  login: undefined,
+  error: undefined,
+  refresh: async () => {}
+}
+const none: readonly never[] = []
+
+/** The work of `useSession`, which `entry/session-react.ts` describes. */
+export function useSessionFrom(open: Open, options: PageOptions): SessionView {
+  const [, setOpened] = useState<Shared>()
+  useEffect(() => {
+    const shared = sessionOf(options) ?? sharedSession(open, options)
+    shared.headers = options.headers ?? shared.headers
+    shared.logOut = options.logOut ?? shared.logOut
+    setOpened(shared)
+  })
+  return useLive(sessionOf(options)?.page.view, opening)
+}
+
+/** A call without `url` gets the first session of its cluster. */
+function sessionOf({ cluster = '', url }: PageOptions): Shared | undefined {
+  return sessions.find(
+    ({ first }) =>
+      (first.cluster ?? '') === cluster &&
+      (url === undefined || url === first.url || appUrlOf(url) === appUrlOf(first.url))
+  )
+}
+
+function sharedSession(open: Open, first: PageOptions): Shared {
+  mustBeValid(first)
+  const withLatestFunctions = (): PageOptions => ({
+    ...first,
+    headers: async () => (await shared.headers?.()) ?? {},
+    logOut: shared.logOut && (() => shared.logOut?.())
+  })
+  const page = new PageSession(first, () => open(withLatestFunctions()))
+  const shared: Shared = { page, first }
+  sessions.push(shared)
+  return shared
+}
+
+/**
+ * The refused work of a session, of every kind. Each problem has a `reason` to show, and stays until
+ * you call its `retry` or `discard`.
+ *
+ * @example const problems = useProblems(session)
+ */
+export function useProblems<Definitions extends ActionDefinitions>(
+  session: Session<Definitions> | undefined
+): readonly SessionProblem<Definitions>[] {
+  return useLive(session?.problems(), none)
+}

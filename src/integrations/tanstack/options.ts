@@ -1,0 +1,203 @@
+/**
+ * The options that make a TanStack collection of one of ours. They use only the types of TanStack
+ * DB, and none of its code.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Collection, CollectionReads } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { live } from '../../store/support/live.ts'
+import { kindOf } from '../../store/support/text.ts'
+import { RowShape, type AnyRow } from './rows.ts'
+import { sendBeforeStop } from './stopping.ts'
+import { SyncRun, type Group, type Groups } from './sync-run.ts'
+import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'
+import { writeAll, type Mutation, type Table } from './writes.ts'
+
+const notRunning: RowsState = { from: 'kept', isWhole: false, errors: [] }
+
+interface SyncedTable extends Table {
+  readonly runs: ReadonlySet<SyncRun>
+  /** The end of its last transaction, while that is open. */
+  lastWrite?: Promise<void> | undefined
+}
+
+type Mutations = readonly (readonly [SyncedTable, Mutation])[]
+
+/** By their `acceptMutations`, which TanStack DB keeps in the `utils` of a collection. */
+const tables = new WeakMap<object, SyncedTable>()
+
+/**
+ * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and
+ * follow them change by change. Its `insert`, `update` and `delete` are writes of `collection`, so
+ * they work offline, and an update states only what it changes.
+ *
+ * @throws StoreError `ERR_OPTIONS`
+ * @example const rows = createCollection(dynameshOptions(items, { groups: ['groceries', 'hardware'] }))
+ */
+export function dynameshOptions<Value, const Options extends RowOptions = RowOptions>(
+  collection: CollectionReads<Value> & Pick<Collection<Value>, 'update'>,
+  options?: Options
+): RowsConfig<Row<Value, Options>> {
+  const checked = checkOptions(collection, options)
+  const source = collection as Collection<unknown>
+  const listOf = (group: Group): Collection<unknown> =>
+    group === undefined ? source : source.in(group)
+  const shape = new RowShape(checked.groups !== undefined, checked.field)
+  shape.checkFits(source.type)
+  /** One for each collection that was made of these options and has started. */
+  const runs = new Set<SyncRun>()
+  let groups: Groups = checked.groups ?? [undefined]
+
+  let state = notRunning
+  let publish: ((state: RowsState) => void) | undefined
+  const tell = (next: RowsState): void => {
+    if (isSameState(state, next)) return
+    state = next
+    publish?.(state)
+  }
+  const { subscribe } = live(state, set => {
+    publish = set
+    set(state)
+  })
+
+  const table: SyncedTable = { shape, listOf, runs, latest: new Map() }
+  const write = (mutations: Mutations): Promise<void> =>
+    writeInOrder(source.peer as Peer, mutations)
+  const accept = ({
+    transaction
+  }: {
+    readonly transaction: { readonly mutations: readonly Mutation[] }
+  }): Promise<void> => write(transaction.mutations.map(mutation => [table, mutation]))
+  const utils: RowsUtils = {
+    state: { subscribe, snapshot: () => state },
+    setGroups: names => {
+      if (!Array.isArray(checked.groups))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'setGroups needs options that were made with an array of groups, such as { groups: [] }.'
+        )
+      groups = checkedGroups(names)
+      for (const run of runs) run.follow(groups)
+    },
+    acceptMutations: async ({ mutations }, others = []) => {
+      const accepted = [table, ...(typeof others === 'number' ? [] : others.map(tableOf))]
+      if (accepted.includes(undefined))
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'The other tables of acceptMutations must be made with dynameshOptions.'
+        )
+      await write(
+        mutations.flatMap(mutation => {
+          const own = tableOf(mutation.collection)
+          return own !== undefined && accepted.includes(own)
+            ? [[own, mutation as object as Mutation] as const]
+            : []
+        })
+      )
+    }
+  }
+  tables.set(utils.acceptMutations, table)
+  const config: RowsConfig<AnyRow> = {
+    getKey: row => shape.keyOf(row),
+    sync: {
+      rowUpdateMode: 'full',
+      sync: sink => {
+        const run = new SyncRun(sink, { shape, listOf, tell })
+        runs.add(run)
+        run.follow(groups)
+        return () => {
+          run.stop()
+          runs.delete(run)
+          if (runs.size === 0) tell(notRunning)
+        }
+      }
+    },
+    onInsert: accept,
+    onUpdate: accept,
+    onDelete: accept,
+    utils
+  }
+  return config as unknown as RowsConfig<Row<Value, Options>>
+}
+
+/** Begins to write a transaction at once, and ends after the earlier ones of its tables. */
+function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
+  const written = [...new Set(mutations.map(([table]) => table))]
+  const earlier = written.flatMap(({ lastWrite }) => lastWrite ?? [])
+  // TanStack DB holds other people's changes back while any transaction of a table is open. If
+  // each letter that a user types waited for the owners, there would always be one.
+  const until = earlier.length > 0 ? 'saved here' : undefined
+  sendBeforeStop(peer)
+  const write = async (): Promise<void> => {
+    try {
+      await writeAll(peer, mutations, { until })
+    } finally {
+      // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
+      // then, or still had its picture of an earlier edit.
+      await Promise.allSettled(earlier)
+      await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
+      for (const table of written.filter(({ lastWrite }) => lastWrite === writing)) {
+        table.lastWrite = undefined
+        table.latest.clear()
+      }
+    }
+  }
+  const writing = write()
+  for (const table of written) table.lastWrite = writing
+  return writing
+}
+
+function tableOf({ utils }: { readonly utils: object }): SyncedTable | undefined {
+  return tables.get(Reflect.get(Object(utils), 'acceptMutations') as object)
+}
+
+function isSameState(a: RowsState, b: RowsState): boolean {
+  const isSameError = (
+    { group, id, error }: RowsState['errors'][number],
+    index: number
+  ): boolean => {
+    const other = b.errors[index]
+    return (
+      other !== undefined &&
+      other.group === group &&
+      other.id === id &&
+      other.error.code === error.code
+    )
+  }
+  return (
+    a.from === b.from &&
+    a.isWhole === b.isWhole &&
+    a.errors.length === b.errors.length &&
+    a.errors.every(isSameError)
+  )
+}
+
+function checkOptions(collection: unknown, options: unknown): RowOptions {
+  if (!hasLive(collection))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `dynameshOptions needs a collection from peer.collection(), got ${kindOf(collection)}.`
+    )
+  const reader = new OptionReader('dynameshOptions', options, ['groups', 'field'])
+  const [groups, field] = [reader.get('groups'), reader.get('field')]
+  if (field !== undefined && (typeof field !== 'string' || field === 'id' || field === 'group'))
+    reader.problem('ERR_OPTIONS', "field must be a string other than 'id' and 'group'")
+  reader.finish()
+  return {
+    groups: groups === undefined || hasLive(groups) ? groups : checkedGroups(groups),
+    field: field as string | undefined
+  }
+}
+
+function hasLive(value: unknown): value is Pick<CollectionReads<unknown>, 'live'> {
+  return typeof Reflect.get(Object(value), 'live') === 'function'
+}
+
+function checkedGroups(groups: unknown): readonly string[] {
+  if (Array.isArray(groups) && groups.every(group => typeof group === 'string')) return [...groups]
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The groups must be an array of strings, or a collection whose ids are the groups.'
+  )
+}

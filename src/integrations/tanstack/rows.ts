@@ -1,0 +1,83 @@
+/** Turns entries into rows and back. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import type { DataType } from '../../store/api/data-types.ts'
+import { kindOf } from '../../store/support/text.ts'
+
+export interface AnyRow {
+  readonly id: string
+  readonly [field: string]: unknown
+}
+
+/**
+ * TanStack DB adds these to the rows that it hands out, and so they are in a copy of a row that is
+ * inserted.
+ */
+const virtualFields = ['$synced', '$hasPendingWrites', '$origin', '$key', '$collectionId']
+
+export class RowShape {
+  readonly #hasGroups: boolean
+  readonly #field: string | undefined
+  /** The fields that say which entry a row is. */
+  readonly #keyFields: readonly string[]
+
+  constructor(hasGroups: boolean, field: string | undefined) {
+    this.#hasGroups = hasGroups
+    this.#field = field
+    this.#keyFields = hasGroups ? ['id', 'group'] : ['id']
+  }
+
+  /** `group/id`. A slash in the group is escaped, so that no two entries share a key. */
+  key(group: string | undefined, id: string): string {
+    return group === undefined ? id : `${group.replaceAll(/[\\/]/g, '\\$&')}/${id}`
+  }
+
+  groupOf(row: AnyRow): string | undefined {
+    return this.#hasGroups ? (row['group'] as string) : undefined
+  }
+
+  keyOf(row: AnyRow): string {
+    for (const name of this.#keyFields)
+      if (typeof row[name] !== 'string')
+        throw new StoreError(
+          'ERR_KEY_TYPE',
+          `The ${name} of a row must be a string, got ${kindOf(row[name])}.`
+        )
+    return this.key(this.groupOf(row), row.id)
+  }
+
+  /** Why a value cannot be a row. */
+  misfit(value: unknown): StoreError | undefined {
+    if (this.#field !== undefined) return undefined
+    const taken = this.#keyFields.find(name => Object.hasOwn(Object(value) as object, name))
+    if (kindOf(value) === 'an object' && taken === undefined) return undefined
+    const flaw = taken === undefined ? `is ${kindOf(value)}` : `has a field ${taken} of its own`
+    return new StoreError(
+      'ERR_VALUE_TYPE',
+      `The value ${flaw}, so it cannot be a row. ` +
+        `Give dynameshOptions the option { field: 'value' }.`
+    )
+  }
+
+  /**
+   * Throws if the default value of a data type shows that its values cannot be rows. A register
+   * that begins as `null` shows nothing.
+   */
+  checkFits(type: DataType<unknown> | undefined): void {
+    const misfit = this.misfit(type?.read({ values: [], children: new Map() }) ?? {})
+    if (misfit !== undefined) throw misfit
+  }
+
+  rowOf(group: string | undefined, { id, value }: Entry<unknown>): AnyRow {
+    const fields = this.#field === undefined ? (value as object) : { [this.#field]: value }
+    return group === undefined ? { id, ...fields } : { id, group, ...fields }
+  }
+
+  valueOf(row: object): unknown {
+    if (this.#field !== undefined) return Reflect.get(row, this.#field)
+    // A draft that loses a field has it as undefined, which JSON cannot hold.
+    const isOwn = ([name, value]: [string, unknown]): boolean =>
+      value !== undefined && !this.#keyFields.includes(name) && !virtualFields.includes(name)
+    return Object.fromEntries(Object.entries(row).filter(isOwn))
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * A transaction can settle before a server has it (`options.ts`). A script that awaits its
+ * transactions and stops would lose those rows, so the stop sends them first.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { actionsName } from '../../store/support/action-keys.ts'
+import { holdUpStop, type BeforeStop } from '../../store/support/before-stop.ts'
+
+const checkEveryMs = 100
+
+const heldPeers = new WeakSet<Peer>()
+
+export function sendBeforeStop(peer: Peer): void {
+  if (heldPeers.has(peer)) return
+  heldPeers.add(peer)
+  holdUpStop(peer, options => {
+    if (peer.sync().snapshot() === 'on the server') return undefined
+    // A peer that has ended by other means has no outbox to ask.
+    return sent(peer, options).catch(() => {})
+  })
+}
+
+/** An action is no row of a table, and may be waiting for a long upload. */
+async function writesOf(peer: Peer): ReturnType<Peer['outbox']> {
+  return (await peer.outbox()).filter(({ list }) => list?.startsWith(`${actionsName}:`) !== true)
+}
+
+/** Waits while writes arrive, and gives up offline or when none has arrived for `timeoutMs`. */
+async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]): Promise<void> {
+  let unsent = await writesOf(peer)
+  // An app that goes on writing must not keep its peer from stopping.
+  const due = new Set(unsent.map(({ id }) => id))
+  for (let [before, quietMs] = [due.size, 0]; ; quietMs += checkEveryMs) {
+    const left = unsent.filter(({ id, state }) => state === 'waiting' && due.has(id)).length
+    if (left < before) [before, quietMs] = [left, 0]
+    if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
+    await new Promise(resolve => setTimeout(resolve, checkEveryMs))
+    unsent = await writesOf(peer)
+  }
+  const writes = unsent.filter(({ state }) => state !== 'held').length
+  if (writes > 0)
+    logger.warn('the peer stops with writes of a table that no server has: see peer.outbox()', {
+      writes
+    })
+}

@@ -1,0 +1,188 @@
+/**
+ * One run of a TanStack collection, from its start to its clean-up: it follows the lists, and hands
+ * their changes over.
+ */
+import type { SyncConfig } from '@tanstack/db'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionReads, LiveEntries } from '../../store/api/collections.ts'
+import { errorsOf, FollowedList, type RowChange } from './followed-list.ts'
+import type { AnyRow, RowShape } from './rows.ts'
+import type { RowsState } from './types.ts'
+
+export type Sink = Parameters<SyncConfig<AnyRow, string>['sync']>[0]
+/** `undefined` stands for the collection's own list. */
+export type Group = string | undefined
+export type Groups = readonly Group[] | Pick<CollectionReads<unknown>, 'live'>
+
+interface RunParts {
+  readonly shape: RowShape
+  listOf(group: Group): Pick<CollectionReads<unknown>, 'live'>
+  tell(state: RowsState): void
+}
+
+/**
+ * TanStack DB runs its queries within a commit. From 512 changes on, it also sorts all its keys
+ * again.
+ */
+const commitChangesMax = 250
+/** After this time the page gets a turn to draw and take input. */
+const sliceMs = 10
+
+export class SyncRun {
+  readonly #sink: Sink
+  readonly #parts: RunParts
+  readonly #lists = new Map<Group, FollowedList>()
+  /** The lists that may have changes to hand over. */
+  readonly #behind = new Map<Group, FollowedList>()
+  readonly #waiting: (() => void)[] = []
+  /** What the collection that names the groups shows, if there is one. */
+  #names: LiveEntries<unknown> | undefined
+  #leaveNames: (() => void) | undefined
+  #nextSlice: ReturnType<typeof setTimeout> | undefined
+  /** A commit calls the app's listeners, which may write and so change a list. */
+  #isBusy = false
+  #isStarting = true
+  #isStopped = false
+
+  constructor(sink: Sink, parts: RunParts) {
+    this.#sink = sink
+    this.#parts = parts
+    // A query that was drawn lazily starts its collection first, and listens to its status
+    // afterwards. It would stay "not ready" for ever.
+    queueMicrotask(() => {
+      this.#isStarting = false
+      this.#handOver()
+    })
+  }
+
+  follow(groups: Groups): void {
+    if (!('live' in groups)) return this.#followOnly(groups)
+    this.#leaveNames = groups.live().subscribe(names => {
+      this.#names = names
+      this.#followOnly(names.entries.map(({ id }) => id))
+    })
+  }
+
+  /** Resolves when TanStack DB has been given all that the lists show. */
+  async caughtUp(): Promise<void> {
+    if (this.#behind.size > 0) await new Promise<void>(resolve => this.#waiting.push(resolve))
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#nextSlice)
+    this.#leaveNames?.()
+    for (const list of this.#lists.values()) list.leave()
+    this.#lists.clear()
+    this.#behind.clear()
+    for (const resolve of this.#waiting.splice(0)) resolve()
+  }
+
+  #followOnly(groups: readonly Group[]): void {
+    const wanted = new Set(groups)
+    const wasBusy = this.#isBusy
+    // A list shows its first state while it is subscribed to. The collection must not be ready
+    // before the others have been added.
+    this.#isBusy = true
+    for (const [group, list] of this.#lists) {
+      if (wanted.has(group)) continue
+      list.leave()
+      this.#behind.set(group, list)
+    }
+    for (const group of wanted) {
+      const list = this.#lists.get(group) ?? new FollowedList(group, this.#parts.shape)
+      this.#lists.set(group, list)
+      if (list.isFollowed) continue
+      list.follow(this.#parts.listOf(group).live(), () => {
+        this.#behind.set(group, list)
+        this.#handOver()
+      })
+    }
+    this.#isBusy = wasBusy
+    this.#handOver()
+  }
+
+  #handOver(): void {
+    if (this.#isBusy || this.#isStopped || this.#nextSlice !== undefined) return
+    this.#isBusy = true
+    const startMs = performance.now()
+    do this.#commit(this.#nextChanges())
+    while (this.#behind.size > 0 && performance.now() - startMs < sliceMs)
+    this.#isBusy = false
+    if (this.#behind.size === 0) return this.#report()
+    this.#nextSlice = setTimeout(() => {
+      this.#nextSlice = undefined
+      this.#handOver()
+    })
+  }
+
+  #nextChanges(): readonly RowChange[] {
+    const changes: RowChange[] = []
+    for (const [group, list] of this.#behind) {
+      for (let change = list.nextChange(); change !== undefined; change = list.nextChange())
+        if (changes.push(change) === commitChangesMax) return changes
+      this.#behind.delete(group)
+      if (!list.isFollowed) this.#lists.delete(group)
+    }
+    return changes
+  }
+
+  #commit(changes: readonly RowChange[]): void {
+    if (changes.length === 0) return
+    this.#sink.begin()
+    for (const change of changes) this.#sink.write(change)
+    despiteListeners(() => this.#sink.commit())
+  }
+
+  #report(): void {
+    if (this.#isStopped) return
+    for (const resolve of this.#waiting.splice(0)) resolve()
+    const lists = [...this.#lists.values()]
+    const names = this.#names
+    const all = [...(names === undefined ? [] : [names]), ...lists.map(({ given }) => given)]
+    this.#parts.tell({
+      from: all.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
+      isWhole: all.every(({ isWhole }) => isWhole),
+      errors: [
+        ...(names === undefined ? [] : errorsOf(undefined, names)),
+        ...lists.flatMap(({ errors }) => errors)
+      ]
+    })
+    if (this.#isStarting) return
+    // One group that cannot be read stops no other, so only the list that all rows depend on can
+    // fail the collection.
+    const failure = failureOf(names ?? this.#lists.get(undefined)?.given)
+    const { status } = this.#sink.collection
+    if (failure !== undefined && status !== 'error')
+      despiteListeners(() => this.#sink.markError(failure))
+    const isAnswered = all.every(({ isKnown, error }) => isKnown || error !== undefined)
+    if (failure === undefined && isAnswered && status !== 'ready')
+      despiteListeners(() => this.#sink.markReady())
+  }
+}
+
+/**
+ * TanStack DB takes no write in its error state, and `useLiveSuspenseQuery` throws the error into a
+ * render. So a list is no failure if it is unknown because the device is offline, or because the
+ * peer has stopped: by a call, or for a tab with a newer version or other options.
+ */
+const noFailures: readonly StoreError['code'][] = [
+  'ERR_NOT_KNOWN_YET',
+  'ERR_CLOSED',
+  'ERR_STORE_VERSION',
+  'ERR_STORE_CLUSTER'
+]
+
+function failureOf(shown: LiveEntries<unknown> | undefined): StoreError | undefined {
+  return shown?.error === undefined || shown.isKnown || noFailures.includes(shown.error.code)
+    ? undefined
+    : shown.error
+}
+
+/**
+ * TanStack DB finishes a step, and then throws what a listener of the app has thrown. The platform
+ * reports that, and the rows go on.
+ */
+function despiteListeners(step: () => unknown): void {
+  void (async () => void step())()
+}

@@ -1,0 +1,129 @@
+/**
+ * Makes the mutations of a TanStack DB transaction as one batch. The outbox does the rest: it
+ * stores, retries and reports them.
+ */
+import type { PendingMutation } from '@tanstack/db'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { batchWritesMax } from '../../dynamo/core/limits.ts'
+import type { Batch, BatchOptions } from '../../store/api/batch.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { rebased } from '../../store/crdt/rebase.ts'
+import { isSameData } from '../../store/support/same-data.ts'
+import type { AnyRow, RowShape } from './rows.ts'
+
+export type Mutation = Pick<PendingMutation<AnyRow>, 'type' | 'original' | 'modified'>
+
+/** What it takes to write the rows of one table. */
+export interface Table {
+  readonly shape: RowShape
+  /** The last mutation of each row, among those of the open transactions. */
+  readonly latest: Map<string, Mutation>
+  listOf(group: string | undefined): Collection<unknown>
+}
+
+type Mutations = readonly (readonly [Table, Mutation])[]
+
+/** A peer takes only so many calls at a time. */
+const callsAtOnce = 128
+
+/**
+ * If a row fails, the other inserts and updates are made all the same, and its error is thrown. The
+ * deletes are not made then, because the row may be the only other copy of one of them.
+ */
+export async function writeAll(
+  peer: Pick<Peer, 'batch'>,
+  mutations: Mutations,
+  options: BatchOptions
+): Promise<void> {
+  const errors: unknown[] = []
+  const write = async (some: Mutations): Promise<void> => {
+    try {
+      await peer.batch(batch => {
+        for (const [table, mutation] of some) addIfDue(batch, table, mutation)
+      }, options)
+    } catch (error) {
+      const isUnwritten = !isStoreError(error) || error.outcome === 'none'
+      if (isUnwritten && some.length > 1) await writeEach(some)
+      else errors.push(error)
+    }
+  }
+  const writeEach = async (some: Mutations): Promise<void> => {
+    const [others, deletes] = deletesApart(some)
+    const alone = (each: Mutations[number]): Promise<void> => write([each])
+    for (const page of pagesOf(others, callsAtOnce)) await Promise.all(page.map(alone))
+    if (errors.length === 0)
+      for (const page of pagesOf(deletes, callsAtOnce)) await Promise.all(page.map(alone))
+  }
+  for (const [table, mutation] of mutations)
+    table.latest.set(table.shape.keyOf(mutation.modified), mutation)
+  for (const page of pagesOf(deletesApart(mutations).flat(), batchWritesMax))
+    await write(errors.length === 0 ? page : deletesApart(page)[0])
+  if (errors.length > 0) throw errors[0]
+}
+
+function deletesApart(mutations: Mutations): readonly [others: Mutations, deletes: Mutations] {
+  return [
+    mutations.filter(([, { type }]) => type !== 'delete'),
+    mutations.filter(([, { type }]) => type === 'delete')
+  ]
+}
+
+function* pagesOf(mutations: Mutations, size: number): Generator<Mutations> {
+  for (let from = 0; from < mutations.length; from += size) yield mutations.slice(from, from + size)
+}
+
+/**
+ * A mutation that is not in the first batch of its transaction may come after a later edit of its
+ * row, and must not undo that. So only the fields of an update are left that the row still has.
+ */
+function addIfDue(batch: Batch, table: Table, mutation: Mutation): void {
+  const latest = table.latest.get(table.shape.keyOf(mutation.modified)) ?? mutation
+  if (latest === mutation) return add(batch, table, mutation)
+  if (mutation.type !== 'update' || latest.type !== 'update') return
+  const { original, modified } = mutation
+  const fields = Object.entries(modified).map(([name, value]) => [
+    name,
+    isSameData(value, latest.modified[name]) ? value : (original as AnyRow)[name]
+  ])
+  add(batch, table, { ...mutation, modified: Object.fromEntries(fields) as AnyRow })
+}
+
+function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {
+  const [list, { id }] = [listOf(shape.groupOf(modified)), modified]
+  if (type === 'delete') return batch.delete(list, id)
+  const after = shape.valueOf(modified)
+  // With a codec, an insert replaces nothing, so it is merged with another one of the same id.
+  if (type === 'insert')
+    return batch.put(list, id, after, list.type === undefined ? { context: null } : undefined)
+  // The row that was edited may be older than the entry, because TanStack DB holds changes back
+  // while a write is under way.
+  const before = shape.valueOf(original)
+  batch.update(list, id, now => {
+    // As everywhere, an edit wins over a delete that its user had not seen.
+    if (now === undefined || isSameData(before, now)) return after
+    return list.type === undefined
+      ? withChangedFields(before, after, now)
+      : rebased(list.type, { before, after, now })
+  })
+}
+
+/**
+ * A codec says nothing of how the parts of a value merge. So a field that the edit changed is
+ * replaced, and the others stay.
+ */
+function withChangedFields(before: unknown, after: unknown, now: unknown): unknown {
+  if (!isRecord(before) || !isRecord(after) || !isRecord(now)) return after
+  const names = new Set([...Object.keys(now), ...Object.keys(after)])
+  const fields = Array.from(
+    names,
+    name => [name, isSameData(before[name], after[name]) ? now[name] : after[name]] as const
+  )
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined))
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return (
+    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  )
+}

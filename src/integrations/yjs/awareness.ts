@@ -1,0 +1,113 @@
+/**
+ * Shares an `Awareness` of y-protocols through a room of presence. Editors keep each user's name
+ * and cursor in it.
+ *
+ * A visitor's state is `[client id, state]`. The room knows who is there and has each one's latest
+ * state, so the clocks and timeouts of Yjs's own protocol are not needed.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { Visitor } from '../../store/api/presence.ts'
+import { listenerThrew } from './failures.ts'
+import type { DocParts } from './parts.ts'
+import { checkedState, isCount } from './visitor-state.ts'
+
+/**
+ * What is used of the class `Awareness` of `y-protocols/awareness`. So that package is needed only
+ * where there are cursors.
+ */
+export interface DocAwareness {
+  readonly clientID: number
+  readonly states: Map<number, object>
+  readonly meta: Map<number, { clock: number; lastUpdated: number }>
+  readonly on: (event: 'update', listener: () => void) => unknown
+  readonly off: (event: 'update', listener: () => void) => unknown
+  readonly emit: (event: 'change' | 'update', parts: unknown[]) => unknown
+}
+
+/** Runs until the sync is stopped. The others' states are then removed. */
+export function shareAwareness(
+  { peer, log, doc, failures, signal }: DocParts,
+  awareness: DocAwareness
+): void {
+  const room = peer.presence<unknown>(roomOf(log))
+  let shown = new Map<number, object>()
+  let [ownError, roomError]: (StoreError | undefined)[] = []
+
+  const publish = (): void => {
+    const own = awareness.states.get(awareness.clientID)
+    try {
+      // Editors keep instances of classes there, which other providers send as JSON too.
+      room.set(own && { name: '', state: [awareness.clientID, JSON.parse(JSON.stringify(own))] })
+      ownError = undefined
+    } catch (error) {
+      if (ownError === undefined) failures.tell(error)
+      ownError = error as StoreError
+    }
+  }
+
+  const show = (visitors: readonly Visitor<unknown>[]): void => {
+    const before = shown
+    shown = new Map(visitors.flatMap(stateOf).filter(([client]) => client !== awareness.clientID))
+    const added = [...shown.keys()].filter(client => !before.has(client))
+    const updated = [...shown.keys()].filter(
+      client => before.has(client) && before.get(client) !== shown.get(client)
+    )
+    const removed = [...before.keys()].filter(client => !shown.has(client))
+    if (added.length + updated.length + removed.length === 0) return
+    for (const [client, state] of shown) {
+      if (before.get(client) !== state || !awareness.states.has(client))
+        awareness.states.set(client, checkedState(state, doc))
+      // An awareness drops a state that was last updated 30 seconds ago. Here the room decides who
+      // has gone.
+      awareness.meta.set(client, {
+        clock: awareness.meta.get(client)?.clock ?? 0,
+        lastUpdated: Infinity
+      })
+    }
+    for (const client of removed) awareness.states.delete(client)
+    try {
+      for (const event of ['change', 'update'] as const)
+        awareness.emit(event, [{ added, updated, removed }, room])
+    } catch (cause) {
+      failures.tell(listenerThrew('awareness', cause))
+    }
+    for (const client of removed) awareness.meta.delete(client)
+  }
+
+  publish()
+  awareness.on('update', publish)
+  const leave = room.subscribe(visitors => {
+    if (visitors.error !== undefined && visitors.error !== roomError) failures.tell(visitors.error)
+    roomError = visitors.error
+    show(visitors)
+  })
+  signal.addEventListener('abort', () => {
+    awareness.off('update', publish)
+    leave()
+    show([])
+  })
+}
+
+/**
+ * The room has the name of the log, so the same grants cover it. A name that is no text keeps its
+ * beginning, for the sake of grants.
+ */
+function roomOf(log: Uint8Array): string {
+  return (
+    decodeUtf8(log) ?? `${new TextDecoder().decode(log.subarray(0, 256))}:${toHex(sha256(log))}`
+  )
+}
+
+/** A visitor may say anything. */
+function stateOf({
+  state,
+  self
+}: Visitor<unknown>): readonly (readonly [client: number, state: object])[] {
+  const [client, said] = Array.isArray(state) ? (state as readonly unknown[]) : []
+  return !self && isCount(client) && typeof said === 'object' && said !== null
+    ? [[client, said]]
+    : []
+}

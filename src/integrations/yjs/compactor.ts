@@ -1,0 +1,259 @@
+/**
+ * Keeps a log short. It stores a snapshot of some records under a new name, waits until that is
+ * safe, and only then deletes exactly those records, with the contexts that it has read. So it
+ * needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
+ *
+ * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
+ * edits that the owners have refused.
+ */
+import { compareBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import type { ContextInput } from '../../store/api/keys.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { pause } from '../../store/support/surroundings.ts'
+import { hasCode } from './failures.ts'
+import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
+import { retryMs, type DocParts } from './parts.ts'
+import type { Reader } from './reader.ts'
+import { merged, stateAfter } from './updates.ts'
+
+/**
+ * A few records are worth a compaction if they have this many bytes beside the largest. They are
+ * often copies of the whole document.
+ */
+const dueBytes = 256 * 1024
+/** Records up to this size are always compacted. */
+const smallBytes = 1024
+/**
+ * Writers wait for a random part of `longest`, so that mostly one of them compacts. A log that is
+ * far too long gets the shortest wait.
+ */
+const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
+const deletesAtOnce = 128
+/** How often a sync that has ended looks whether its writes are sent, at the shortest wait. */
+const looksAfterEnd = 20
+
+export interface CompactorEvents {
+  /** True if the records are the owners', and a snapshot of this sync would count. */
+  readonly mayCompact: () => boolean
+  readonly madeRoom: () => void
+}
+
+export class Compactor {
+  readonly #parts: DocParts
+  readonly #reader: Reader
+  readonly #madeRoom: () => void
+  readonly #mayCompact: () => boolean
+  /** Only a writer compacts. A mere reader may have no grant for it. */
+  #isWriter = false
+  #isLogFull = false
+  /** The versions that the last compaction has deleted. The watch may show them a little longer. */
+  #deleted = new Set<string>()
+  #running: Promise<void> | undefined
+
+  constructor(parts: DocParts, reader: Reader, { mayCompact, madeRoom }: CompactorEvents) {
+    this.#parts = parts
+    this.#reader = reader
+    this.#madeRoom = madeRoom
+    this.#mayCompact = mayCompact
+  }
+
+  /**
+   * This device has written to the log, or was told that it has as many items as the grant allows.
+   */
+  wrote(isLogFull: boolean): void {
+    this.#isWriter = true
+    this.#isLogFull ||= isLogFull
+    this.consider()
+  }
+
+  consider(): void {
+    if (this.#running === undefined && this.#chosen().length > 0)
+      this.#running = this.#run().then(() => this.#ended())
+  }
+
+  /** Resolves when no compaction is under way. It never fails. */
+  async idle(): Promise<void> {
+    await this.#running
+  }
+
+  #ended(): void {
+    this.#running = undefined
+    if (!this.#parts.signal.aborted) this.consider()
+  }
+
+  async #run(): Promise<void> {
+    const { surroundings, failures, signal } = this.#parts
+    const { records } = this.#reader
+    const share =
+      this.#isLogFull || records.length >= 3 * surroundings.recordsPerCompaction
+        ? 0
+        : (surroundings.randomBytes(1)[0] ?? 0) / 255
+    // A sync that is stopped waits no longer. Otherwise a document that is only ever opened for a
+    // moment would grow without end.
+    await pause(surroundings, waitMs.shortest + share * waitMs.longest, signal)
+    const chosen = this.#chosen()
+    const isOvertaken = generationOf(this.#reader.records) > generationOf(records)
+    if (chosen.length === 0 || isOvertaken) return
+    try {
+      if (!(await this.#replace(chosen)))
+        return await pause(surroundings, waitMs.afterFailure, signal)
+      failures.passed('compacting')
+      if (this.#isLogFull) this.#madeRoom()
+      this.#isLogFull = false
+    } catch (error) {
+      this.#isWriter = false
+      if (!hasCode(error, 'ERR_CLOSED')) failures.began('compacting', error)
+      await pause(surroundings, waitMs.afterFailure, signal)
+    }
+  }
+
+  /**
+   * The records to compact now, if any. A large one is among them only once the smaller ones
+   * together have its size. So the log stays short, and yet an edit is written again only a few
+   * times, however large the document is.
+   */
+  #chosen(): readonly LogRecord[] {
+    if (!this.#isWriter || !this.#mayCompact()) return []
+    const records = this.#reader.records
+      .filter(({ version }) => !this.#deleted.has(version))
+      .toSorted((a, b) => a.bytes - b.bytes)
+    const leftovers = this.#leftovers().length
+    if (this.#isLogFull) return records.length + leftovers > 1 ? records : []
+    let [count, smallerBytes, sum] = [0, 0, 0]
+    for (const [index, { bytes }] of records.entries()) {
+      if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
+      sum += bytes
+    }
+    const { recordsPerCompaction } = this.#parts.surroundings
+    return count + leftovers >= recordsPerCompaction || smallerBytes >= dueBytes
+      ? records.slice(0, count)
+      : []
+  }
+
+  /**
+   * The records that a deleted document had left when this one was begun. A later record that does
+   * not count may be ahead of its write of the key.
+   */
+  #leftovers(): readonly LogRecord[] {
+    const { uncounted, editions } = this.#reader
+    return uncounted.filter(
+      record => timeOf(record) <= editions.deletedUntil && !this.#deleted.has(record.version)
+    )
+  }
+
+  /** False if the snapshot has not become safe. Nothing is deleted then. */
+  async #replace(chosen: readonly LogRecord[]): Promise<boolean> {
+    const { doc, items, key } = this.#parts
+    const { records, keyValues } = this.#reader
+    const leftovers = this.#leftovers()
+    const updates = inLikelyOrder(chosen).flatMap(updatesOf)
+    // Only a document that has all earlier edits can tell which content has been deleted.
+    const snapshot =
+      chosen.length === records.length
+        ? stateAfter([...keyValues, ...updates], doc)
+        : merged(updates)
+    const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
+    // The snapshot counts only with its edition, whose write of the key may still be on this
+    // device.
+    if (replaced === undefined || !(await this.#leavesOutbox(key)) || !this.#mayCompact())
+      return false
+    this.#deleted = new Set([...chosen, ...leftovers].map(({ version }) => version))
+    await this.#delete([...replaced, ...leftovers.flatMap(({ entries }) => entries)])
+    return true
+  }
+
+  /**
+   * Returns the entries that may be deleted now, or `undefined` if the snapshot has not become
+   * safe.
+   */
+  async #store(
+    snapshot: readonly Item[],
+    chosen: readonly LogRecord[]
+  ): Promise<readonly RangeEntry[] | undefined> {
+    const { peer, log } = this.#parts
+    const entries = chosen.flatMap(record => record.entries)
+    const stored: string[] = []
+    try {
+      for (const item of snapshot)
+        if (!(await this.#putSafely(item, null, stored))) return undefined
+      return entries
+    } catch (error) {
+      const [only] = snapshot
+      const last = chosen
+        .filter(record => record.entries.length === 1)
+        .flatMap(record => record.entries)
+        .toSorted((a, b) => compareBytes(a.item, b.item))
+        .at(-1)
+      // A full list takes no new item, so the snapshot takes the place of a record that it
+      // contains.
+      if (
+        hasCode(error, 'ERR_LIST_FULL') &&
+        snapshot.length === 1 &&
+        only !== undefined &&
+        last?.itemText !== undefined
+      ) {
+        const isSafe = await this.#putSafely(
+          { name: last.itemText, value: only.value },
+          last.context,
+          stored
+        )
+        return isSafe ? entries.filter(entry => entry !== last) : undefined
+      }
+      // Nobody else can tell the parts of a snapshot that was given up from those of one that is on
+      // its way.
+      if (snapshot.length > 1)
+        await Promise.allSettled(
+          stored.map(async name => peer.delete([log, name], null, { force: true }))
+        )
+      throw error
+    }
+  }
+
+  /**
+   * A put also resolves when only this device has it. It is safe when it has left the outbox,
+   * unless that was because it was discarded.
+   */
+  async #putSafely(item: Item, context: ContextInput, stored: string[]): Promise<boolean> {
+    const { peer, log } = this.#parts
+    const key = keyBytes([log, item.name])
+    const { durable, requestId } = await peer.put(key, context, item.value)
+    stored.push(item.name)
+    if (durable) return true
+    if (!(await this.#leavesOutbox(key))) return false
+    return (await peer.get(key)).siblings.some(sibling => sibling.requestId === requestId)
+  }
+
+  /**
+   * False if a write of the key is refused, or is still unsent a moment after the sync has ended.
+   * The end itself may write the document's key, and must not make every compaction fail.
+   */
+  async #leavesOutbox(key: Uint8Array): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#parts
+    for (let looksLeft = looksAfterEnd; ;) {
+      const unsent = (await peer.outbox()).find(({ keys }) =>
+        keys.some(each => equalBytes(each, key))
+      )
+      if (unsent === undefined) return true
+      if (unsent.state === 'refused' || (signal.aborted && looksLeft-- === 0)) return false
+      await (signal.aborted
+        ? pause(surroundings, waitMs.shortest, new AbortController().signal)
+        : pause(surroundings, retryMs, signal))
+    }
+  }
+
+  async #delete(entries: readonly RangeEntry[]): Promise<void> {
+    const { peer } = this.#parts
+    for (let start = 0; start < entries.length; start += deletesAtOnce) {
+      const deletes = entries
+        .slice(start, start + deletesAtOnce)
+        .map(async ({ key, context }) => peer.delete(key, context))
+      await Promise.allSettled(deletes)
+      await Promise.all(deletes)
+    }
+  }
+}
+
+function generationOf(records: readonly LogRecord[]): number {
+  return records.reduce((highest, { name }) => Math.max(highest, name?.generation ?? 0), 0)
+}

@@ -1,0 +1,62 @@
+/**
+ * Makes a document a part of its peer. The outbox counts the edits that it has taken, so the part
+ * has only those that are on no disk: for some milliseconds after a keystroke, and while saves fail.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { PartWork } from '../../store/api/parts.ts'
+import { cell } from '../../store/support/live.ts'
+import { noWork, reasonFor, type DocumentProblem } from '../../app/runtime/work.ts'
+import type { DocParts } from './parts.ts'
+import type { Saver } from './saver.ts'
+
+const saving: PartWork = { ...noWork, state: 'saving', unsent: 1 }
+
+export class DocPart {
+  readonly #parts: DocParts
+  readonly #saver: Saver
+  readonly #stop: () => void
+  readonly #id: string
+  readonly #work = cell(noWork)
+  readonly #remove: () => void
+
+  /** `stop` ends the sync of the document. */
+  constructor(parts: DocParts, saver: Saver, stop: () => void) {
+    this.#parts = parts
+    this.#saver = saver
+    this.#stop = stop
+    this.#id = `document ${toHex(parts.key)} ${parts.doc.clientID}`
+    this.#remove = parts.peer.addPart({
+      kind: 'document',
+      work: this.#work,
+      sent: () => saver.handedOver()
+    })
+    parts.signal.addEventListener('abort', () => this.changed())
+  }
+
+  changed(): void {
+    const { failures, signal } = this.#parts
+    const error = failures.of('saving')
+    if (error === undefined) this.#work.set(this.#saver.hasUnsaved ? saving : noWork)
+    else if (this.#work.snapshot().problems[0]?.error !== error) this.#work.set(this.#failed(error))
+    // Edits that could not be saved go on counting after their editor has been closed.
+    if (signal.aborted && this.#work.snapshot() === noWork) this.#remove()
+  }
+
+  #failed(error: StoreError): PartWork {
+    const problem: DocumentProblem = {
+      id: this.#id,
+      kind: 'document',
+      key: this.#parts.key,
+      reason: reasonFor('Some text was not saved.', error),
+      error,
+      retry: async (): Promise<void> => this.#saver.retry(),
+      // A `Doc` cannot take an edit back, and its later edits would build on the lost ones.
+      discard: async (): Promise<void> => {
+        this.#stop()
+        this.#remove()
+      }
+    }
+    return { state: 'refused', unsent: 0, refused: 1, problems: [problem] }
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says
+ * how they are doing.
+ */
+import type { Doc, Transaction } from 'yjs'
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { logOf } from '../../dynamo/core/document-log.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { live, type Live } from '../../store/support/live.ts'
+import { shareAwareness } from './awareness.ts'
+import { cleanUpsOf } from './clean-ups.ts'
+import { Compactor } from './compactor.ts'
+import { DocPart } from './doc-part.ts'
+import { Edits } from './edits.ts'
+import { Failures, hasCode } from './failures.ts'
+import { Listing } from './listing.ts'
+import { ItemMaker } from './log-items.ts'
+import type { DocParts } from './parts.ts'
+import { Progress } from './progress.ts'
+import { Reader } from './reader.ts'
+import { Refusals } from './refusals.ts'
+import { Saver } from './saver.ts'
+import type { Surroundings } from './surroundings.ts'
+import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
+import { merged } from './updates.ts'
+
+export class DocSync implements SyncedDoc {
+  readonly loaded: Promise<void>
+  readonly status: Live<DocStatus>
+  readonly #parts: DocParts
+  readonly #stopped = new AbortController()
+  readonly #progress: Progress
+  readonly #reader: Reader
+  readonly #saver: Saver
+  readonly #listing: Listing
+  readonly #edits: Edits
+  readonly #compactor: Compactor
+  readonly #refusals: Refusals
+  #part: DocPart | undefined
+  readonly #cleanUps: WeakSet<Transaction>
+  /**
+   * Clean-ups wait here for the first edit, because a mere reader may have no grant to save them.
+   * `undefined` after that edit.
+   */
+  #heldBack: Uint8Array[] | undefined = []
+  /** What the callers of `caughtUp` wait for. */
+  #catchingUp: PromiseWithResolvers<void> | undefined
+  #status: DocStatus | undefined
+  #show: ((status: DocStatus) => void) | undefined
+
+  constructor(
+    peer: Peer,
+    given: KeyInput,
+    doc: Doc,
+    { onError, awareness }: DocOptions,
+    surroundings: Surroundings
+  ) {
+    const key = keyBytes(given)
+    const stopReason = peer.stopped().snapshot()
+    if (stopReason !== undefined) throw stopReason
+    const log = logOf(key)
+    const parts: DocParts = {
+      peer,
+      key,
+      log,
+      isOwnKey: each => equalBytes(each, key) || equalBytes(partsOf(each)?.[0] ?? key, log),
+      doc,
+      items: new ItemMaker(surroundings),
+      failures: new Failures(onError, this.#changed),
+      surroundings,
+      signal: this.#stopped.signal
+    }
+    const loaded = Promise.withResolvers<void>()
+    this.#parts = parts
+    this.#cleanUps = cleanUpsOf(doc, parts.signal)
+    const progress = (this.#progress = new Progress(parts))
+    this.loaded = loaded.promise
+    // An application need not wait for it, since `onError` is told too.
+    this.loaded.catch(() => undefined)
+    parts.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
+    parts.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
+    const reader: Reader = (this.#reader = new Reader(parts, {
+      changed: () => {
+        this.#read()
+        if (reader.isLoaded) loaded.resolve()
+      },
+      refused: error => {
+        loaded.reject(error)
+        this.#endCatchingUp(error)
+      },
+      ended: () => {
+        loaded.resolve()
+        this.#stopped.abort()
+      }
+    }))
+    const saver = (this.#saver = new Saver(parts, {
+      isOffline: () => progress.state === 'waiting for the network',
+      contextOf: (item, requestId) => reader.contextOf(item, requestId),
+      ended: error => this.#saveEnded(error)
+    }))
+    const listing = (this.#listing = new Listing(parts, reader, saver))
+    this.#edits = new Edits(parts, { reader, saver, listing, progress })
+    this.#compactor = new Compactor(parts, reader, {
+      mayCompact: () => reader.isCurrent && listing.isListed,
+      madeRoom: () => {
+        this.#refusals.retry('ERR_LIST_FULL')
+        saver.retry()
+      }
+    })
+    this.#refusals = new Refusals(parts, {
+      hasMet: name => reader.hasMet(name),
+      saveWhole: () => this.#edits.saveWhole(),
+      keyIsRefused: () => listing.refused(),
+      logIsFull: () => this.#compactor.wrote(true)
+    })
+    this.#part = new DocPart(parts, saver, () => this.#end())
+    this.status = this.#liveStatus()
+    if (awareness !== undefined) shareAwareness(parts, awareness)
+    doc.on('update', this.#edited)
+    doc.on('destroy', this.#destroyed)
+    if (doc.store.clients.size > 0) {
+      this.#heldBack = undefined
+      this.#edits.saveWhole()
+      this.#changed()
+    }
+  }
+
+  readonly caughtUp = async (): Promise<void> => {
+    if (this.#parts.signal.aborted) throw this.#endedError()
+    if (!this.#reader.isCurrent) await (this.#catchingUp ??= Promise.withResolvers()).promise
+  }
+
+  readonly saved = async (): Promise<void> => {
+    await this.#saver.saved()
+    await this.#listing.idle()
+    if (this.#edits.mayBeUnsent) await this.#progress.answered()
+    const refusal = this.#refusals.error
+    if (refusal !== undefined) throw refusal
+  }
+
+  readonly stop = async (): Promise<void> => {
+    if (!this.#parts.signal.aborted) this.#edits.closing()
+    this.#end()
+    await this.saved()
+    await this.#compactor.idle()
+  }
+
+  #end(): void {
+    const { doc } = this.#parts
+    doc.off('update', this.#edited)
+    doc.off('destroy', this.#destroyed)
+    this.#stopped.abort()
+    this.#changed()
+  }
+
+  readonly #peerStopped = (reason: StoreError | undefined): void => {
+    if (reason === undefined) return
+    // `stop()` and `leave()` are no failures. The status says it all the same.
+    if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true)
+      this.#parts.failures.tell(reason)
+    this.#stopped.abort()
+    this.#changed()
+  }
+
+  readonly #destroyed = (): void => void this.stop().catch(() => undefined)
+
+  readonly #edited = (
+    update: Uint8Array,
+    origin: unknown,
+    _doc: Doc,
+    transaction: Transaction
+  ): void => {
+    if (origin === this.#reader) return
+    const heldBack = this.#heldBack
+    if (heldBack !== undefined && this.#cleanUps.has(transaction)) return void heldBack.push(update)
+    this.#heldBack = undefined
+    this.#edits.save(merged([...(heldBack ?? []), update]))
+    this.#changed()
+  }
+
+  #read(): void {
+    this.#listing.changed()
+    this.#edits.read()
+    this.#compactor.consider()
+    if (this.#reader.isCurrent) this.#endCatchingUp(undefined)
+    this.#changed()
+  }
+
+  #endCatchingUp(error: StoreError | undefined): void {
+    if (error === undefined) this.#catchingUp?.resolve()
+    else this.#catchingUp?.reject(error)
+    this.#catchingUp = undefined
+  }
+
+  #endedError(): StoreError {
+    const message = 'The sync of this document has ended. Call syncDoc again to follow it.'
+    return this.#parts.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
+  }
+
+  #saveEnded(error: unknown): void {
+    this.#edits.progressed()
+    if (error === undefined) this.#parts.failures.passed('compacting')
+    if (error === undefined || hasCode(error, 'ERR_LIST_FULL'))
+      this.#compactor.wrote(error !== undefined)
+    this.#changed()
+  }
+
+  #liveStatus(): Live<DocStatus> {
+    const { subscribe } = live(this.#currentStatus(), (set, signal) => {
+      this.#show = set
+      const unsubscribe = this.#progress.subscribe(this.#changed)
+      signal.addEventListener('abort', () => {
+        this.#show = undefined
+        unsubscribe()
+      })
+    })
+    return { subscribe, snapshot: () => this.#currentStatus() }
+  }
+
+  readonly #changed = (): void => {
+    this.#part?.changed()
+    this.#show?.(this.#currentStatus())
+  }
+
+  #currentStatus(): DocStatus {
+    const [{ peer, failures, signal }, known] = [this.#parts, this.#status]
+    const error = peer.stopped().snapshot() ?? failures.error
+    const status: DocStatus = {
+      isLoaded: this.#reader.isLoaded,
+      isCaughtUp: this.#reader.isCurrent && !signal.aborted,
+      isDeleted: this.#listing.isDeleted,
+      sync: error ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#progress.state,
+      error
+    }
+    const isSame = Object.entries(status).every(
+      ([name, value]) => known !== undefined && Reflect.get(known, name) === value
+    )
+    return (this.#status = isSame && known !== undefined ? known : status)
+  }
+}

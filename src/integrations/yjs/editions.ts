@@ -1,0 +1,91 @@
+/**
+ * Which records of a log belong to the document that its key has now.
+ *
+ * Somebody deletes the key `monday`, and later a new note gets that name. The log may still have
+ * the old text. So each time a document is begun it gets an *edition*, a random number. The key's
+ * value lists the editions that count, and each record has its own in its name. Two people who
+ * begin a document at the same time make two editions, and both count.
+ *
+ * Earlier releases take every value of the key for an update. So the list is written as an update
+ * that changes nothing: its numbers stand for clients that have deleted no ranges.
+ */
+import { Reader, Writer } from '../../dynamo/core/bytes/codec.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { timeOf, type LogRecord } from './log-items.ts'
+
+export interface Editions {
+  /**
+   * Oldest first. All count if the key has a value of another kind: the empty update of 0.2.0, the
+   * whole document of 0.1.0, or whatever an application has put there.
+   */
+  readonly counted: readonly number[] | 'all'
+  /**
+   * The records of 0.2.0 have no edition. Those up to this hybrid time are of a deleted document.
+   */
+  readonly deletedUntil: number
+}
+
+export const allEditions: Editions = { counted: 'all', deletedUntil: 0 }
+
+export function editionsOf(
+  siblings: readonly SiblingInfo[],
+  records: readonly LogRecord[]
+): Editions {
+  const lists = siblings.flatMap(({ value }) => (value === undefined ? [] : [listIn(value)]))
+  if (!lists.every(list => list !== undefined)) return allEditions
+  const deletes = siblings.filter(({ value }) => value === undefined)
+  // A page of 0.2.0 writes the key after the log, and may end in between. So without a trace of a
+  // delete, such a log is a document.
+  const isDeleted =
+    lists.length === 0 &&
+    (deletes.length > 0 || records.some(({ name }) => name?.edition !== undefined))
+  const times = [
+    ...lists.map(({ deletedUntil }) => deletedUntil),
+    ...deletes.map(({ hybridTime }) => hybridTime),
+    ...(isDeleted ? records.map(timeOf) : [])
+  ]
+  return {
+    counted: [...new Set(lists.flatMap(({ counted }) => counted))],
+    deletedUntil: times.reduce((latest, time) => Math.max(latest, time), 0)
+  }
+}
+
+export function hasEdition({ counted }: Editions, edition: number): boolean {
+  return counted === 'all' || counted.includes(edition)
+}
+
+/** An item that something else has put into the log counts too, so that it is reported. */
+export function counts(editions: Editions, record: LogRecord): boolean {
+  const { name } = record
+  if (name === undefined || editions.counted === 'all') return true
+  return name.edition === undefined
+    ? timeOf(record) > editions.deletedUntil
+    : hasEdition(editions, name.edition)
+}
+
+export function valueOf(counted: readonly number[], deletedUntil: number): Uint8Array {
+  const out = new Writer()
+  const clients = [deletedUntil, ...counted].flatMap(number => [number, 0])
+  for (const number of [0, counted.length + 1, ...clients]) out.varint(number)
+  return out.finish()
+}
+
+/** `undefined` for any value that {@link valueOf} has not made. */
+export function listIn(
+  value: Uint8Array
+): { readonly counted: readonly number[]; readonly deletedUntil: number } | undefined {
+  const reader = new Reader(value)
+  const numbers: number[] = []
+  try {
+    if (reader.varint() !== 0) return undefined
+    for (const count = reader.varint(); numbers.length < count;) {
+      numbers.push(reader.varint())
+      if (reader.varint() !== 0) return undefined
+    }
+    reader.finish()
+  } catch {
+    return undefined
+  }
+  const [deletedUntil, ...counted] = numbers
+  return deletedUntil === undefined ? undefined : { counted, deletedUntil }
+}

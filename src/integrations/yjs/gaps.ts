@@ -1,0 +1,52 @@
+/**
+ * A Yjs edit names the edits that it builds on, and is not shown without them. These functions find
+ * out whether a log has lost such edits, as after `deleteDoc`.
+ */
+import { applyUpdate, ContentString, decodeUpdate, Doc, getState, Item } from 'yjs'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { updatesOf, type LogRecord } from './log-items.ts'
+import type { Span } from './updates.ts'
+
+/** For each client of Yjs, the clock up to which these spans have all of its edits. */
+export function clocksOf(spans: readonly Span[]): ReadonlyMap<number, number> {
+  const clocks = new Map<number, number>()
+  for (const { client, from, to } of spans.toSorted((a, b) => a.from - b.from)) {
+    const clock = clocks.get(client) ?? 0
+    if (from <= clock) clocks.set(client, Math.max(clock, to))
+  }
+  return clocks
+}
+
+/**
+ * The error for those of the `own` records that build on something which `updates` lack, or
+ * `undefined` if there are none.
+ */
+export function strandedError(
+  own: readonly LogRecord[],
+  updates: readonly Uint8Array[]
+): StoreError | undefined {
+  const doc = new Doc()
+  doc.transact(() => {
+    for (const update of updates) applyUpdate(doc, update)
+  })
+  const stranded = own
+    .map(record => ({
+      record,
+      structs: updatesOf(record)
+        .flatMap(update => decodeUpdate(update).structs)
+        .filter(struct => struct instanceof Item)
+        .filter(({ id, length }) => id.clock + length > getState(doc.store, id.client))
+    }))
+    .filter(({ structs }) => structs.length > 0)
+  doc.destroy()
+  if (stranded.length === 0) return undefined
+  const text = stranded
+    .flatMap(({ structs }) => structs)
+    .map(({ content }) => (content instanceof ContentString ? content.str : ''))
+    .join('')
+  const keys = stranded.flatMap(({ record }) => record.entries.map(({ key }) => key))
+  const message =
+    'Edits of this device cannot be shown, because the document that they were made to has ' +
+    'been deleted. Offer details.text to the user, and then delete details.keys.'
+  return new StoreError('ERR_DELETED', message, { details: { text, keys } })
+}

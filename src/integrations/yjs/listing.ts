@@ -1,0 +1,163 @@
+/**
+ * Writes the key of a document. Its value makes `range` and `keys` find the document, and says
+ * which editions count (`editions.ts`). A document is there for as long as its key has a value.
+ */
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
+import { editionsOf, hasEdition, listIn, valueOf } from './editions.ts'
+import type { DocParts } from './parts.ts'
+import type { Reader } from './reader.ts'
+import type { Put, Saver } from './saver.ts'
+import { emptyUpdate } from './updates.ts'
+
+/** An edition that has no record stays among so many of the latest: its first may be on its way. */
+const latestEditions = 64
+
+type Shown = Pick<WatchChange, 'values' | 'siblings' | 'context'>
+
+export class Listing {
+  readonly #parts: DocParts
+  readonly #reader: Reader
+  readonly #saver: Saver
+  /**
+   * `'unlisted'`: the `Doc` has no edition yet. `'written'`: this sync has put its edition into the
+   * key, and the watch does not show that. `'listed'`: it does. `'deleted'`: it did.
+   * `'refused'`: the owners have not taken that write.
+   */
+  #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
+  #merging: Promise<unknown> | undefined
+
+  constructor(parts: DocParts, reader: Reader, saver: Saver) {
+    this.#parts = parts
+    this.#reader = reader
+    this.#saver = saver
+  }
+
+  /** True if the `Doc` shows a document that has been deleted since. */
+  get isDeleted(): boolean {
+    return this.#stage === 'deleted'
+  }
+
+  get isListed(): boolean {
+    return this.#stage === 'listed'
+  }
+
+  /** The reader has news. */
+  changed(): void {
+    const { items } = this.#parts
+    const { key, editions } = this.#reader
+    if (key === undefined) return
+    if (this.#stage === 'unlisted' && editions.counted !== 'all')
+      items.edition = editions.counted[0] ?? items.edition
+    if (hasEdition(editions, items.edition)) this.#stage = 'listed'
+    else if (this.#stage === 'listed') this.#stage = 'deleted'
+  }
+
+  /** A write of the key was refused. That takes it out of the view, but is no delete. */
+  refused(): void {
+    this.#stage = 'refused'
+  }
+
+  /** Makes the edits of this sync count, unless they do. */
+  list(): void {
+    // The application may have discarded the refused write.
+    const isDue = this.#stage === 'refused' && this.#parts.failures.of('refusal') === undefined
+    if (isDue || this.#stage === 'unlisted' || this.#stage === 'deleted') this.#write()
+  }
+
+  /**
+   * Writes the key again. If somebody deletes it at the same time, this write stays, as an edit of
+   * a collection's entry does.
+   */
+  renew(): void {
+    if (this.#stage !== 'written') this.#write()
+  }
+
+  /**
+   * Like {@link renew}, but after this device's calls for the key. A user types, presses "delete",
+   * and the editor closes before the watch shows that delete. The document must not come back.
+   */
+  renewInTurn(): void {
+    const { peer, key } = this.#parts
+    const renewed: UpdateChange = (values, siblings) => {
+      if (values.length === 0) return undefined
+      const value = this.#valueOver({ values, siblings }, [])
+      if (value === undefined) throw new RangeError('The key has several values of another kind.')
+      return value
+    }
+    const shown = this.#reader.key
+    if (shown === undefined || this.#valueOver(shown, []) === undefined) return
+    const renewing = peer.update(key, renewed, { until: 'saved here' })
+    this.#merging = Promise.allSettled([this.#merging, renewing])
+  }
+
+  /** Resolves when the key has been put in order. It never fails. */
+  async idle(): Promise<void> {
+    await this.#merging
+  }
+
+  #write(): void {
+    const { key, isCurrent, stored } = this.#reader
+    const { edition } = this.#parts.items
+    // A stale key and a fresh log look like a deleted document.
+    const put = key && this.#putOver(key, isCurrent ? stored : [])
+    const isBegun = this.#stage !== 'listed'
+    if (isBegun) this.#stage = 'written'
+    const written = this.#saver.put(put ?? { key: this.#parts.key, value: valueOf([edition], 0) })
+    if (isBegun)
+      this.#merging = written.then(result => result && this.#merge(result)).catch(() => undefined)
+  }
+
+  /**
+   * An application edits a document before it has loaded, so the key has got a second value. Left
+   * like that, the values would pile up, and this one would lift the document's expiry.
+   */
+  async #merge(own: PutResult): Promise<void> {
+    const { peer, key } = this.#parts
+    const found = await peer.get(key)
+    const others = found.siblings.filter(({ requestId }) => requestId !== own.requestId)
+    if (found.values.length < 2) return
+    if (found.values.every(value => listIn(value) !== undefined)) {
+      const put = this.#putOver(found, [])
+      if (put !== undefined) await this.#saver.put({ ...put, expiresAt: expiryOf(others) })
+    } else await peer.delete(key, own.context, { until: 'saved here' })
+  }
+
+  #putOver(shown: Shown, records: Reader['stored']): Put | undefined {
+    const [{ siblings, context }, value] = [shown, this.#valueOver(shown, records)]
+    return value && { key: this.#parts.key, context, value, expiresAt: expiryOf(siblings) }
+  }
+
+  /**
+   * The value that replaces these and says the same, with this sync's edition. There is none for
+   * several values that this binding has not made, because it changes no such value.
+   */
+  #valueOver(
+    { values, siblings }: Omit<Shown, 'context'>,
+    records: Reader['stored']
+  ): Uint8Array | undefined {
+    const { items } = this.#parts
+    const { counted, deletedUntil } = editionsOf(siblings, records)
+    const [foreign = emptyUpdate, ...more] = values.filter(
+      value => listIn(value) === undefined && !equalBytes(value, emptyUpdate)
+    )
+    if (more.length > 0) return undefined
+    return counted === 'all'
+      ? foreign
+      : valueOf(this.#inUse([...new Set([...counted, items.edition])]), deletedUntil)
+  }
+
+  #inUse(editions: readonly number[]): readonly number[] {
+    if (!this.#reader.isCurrent) return editions
+    const used = new Set(this.#reader.stored.map(({ name }) => name?.edition))
+    return editions.filter(
+      (edition, at) => at === 0 || at >= editions.length - latestEditions || used.has(edition)
+    )
+  }
+}
+
+/** The values of a key expire together, with the last of them. */
+function expiryOf(siblings: Shown['siblings']): number {
+  const times = siblings.flatMap(({ value, expiresAt = Infinity }) => (value ? [expiresAt] : []))
+  return times.length === 0 ? Infinity : Math.max(...times)
+}

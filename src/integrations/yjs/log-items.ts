@@ -1,0 +1,152 @@
+/**
+ * How updates lie in the items of a log. A *record* is one update: a save, or a snapshot that
+ * stands for other records.
+ *
+ * An item is named `generation.writer.number`. A record that is too large for one is cut into
+ * parts, whose names go on with `.part.parts`, and it counts only when all of them are there. A
+ * save has the generation 0, and a snapshot one more than all that it replaces. So a reader who
+ * pages through the log during a compaction meets the snapshot after the items that it has missed.
+ *
+ * The writer's eight characters follow five for the edition (`editions.ts`). Release 0.2.0 writes
+ * no edition, and takes all thirteen for the writer.
+ */
+import { concatBytes, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import type { Surroundings } from './surroundings.ts'
+
+export interface Item {
+  readonly name: string
+  readonly value: Uint8Array
+}
+
+export interface ItemName {
+  /** The same for all parts of a record. */
+  readonly record: string
+  readonly generation: number
+  readonly edition: number | undefined
+  readonly writer: string
+  readonly number: number
+  readonly part: number
+  readonly parts: number
+}
+
+export interface LogRecord {
+  /** Differs for every other record, and for this one after it has been written again. */
+  readonly version: string
+  /** `undefined` for an item that something else has put into the log. */
+  readonly name: ItemName | undefined
+  readonly entries: readonly RangeEntry[]
+  readonly bytes: number
+}
+
+/** Gives the records of one sync names that no other has. */
+export class ItemMaker {
+  readonly writer: string
+  /** A new one, until the sync joins that of the stored document. */
+  edition: number
+  readonly #partBytesMax: number
+  #count = 0
+
+  constructor(surroundings: Surroundings) {
+    this.writer = toBase64Url(surroundings.randomBytes(6))
+    this.edition = surroundings.randomBytes(3).reduce((number, byte) => 256 * number + byte)
+    this.#partBytesMax = surroundings.partBytesMax
+  }
+
+  itemsOf(update: Uint8Array, generation: number): readonly Item[] {
+    // A number that begins with its length sorts as text.
+    const sortable = generation === 0 ? '0' : `${String(generation).length}${generation}`
+    const edition = this.edition.toString(36).padStart(5, '0')
+    const record = `${sortable}.${edition}${this.writer}.${this.#count++}`
+    const parts = Math.ceil(update.length / this.#partBytesMax)
+    if (parts <= 1) return [{ name: record, value: update }]
+    return Array.from({ length: parts }, (_, part) => ({
+      name: `${record}.${part}.${parts}`,
+      value: update.subarray(part * this.#partBytesMax, (part + 1) * this.#partBytesMax)
+    }))
+  }
+}
+
+const namePattern =
+  /^(\d(\d{0,9})\.(?:([\da-z]{5})(?=[\w-]{8}\.))?([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/
+
+export function parsedName(name: string | undefined): ItemName | undefined {
+  const found = namePattern.exec(name ?? '')
+  if (found === null) return undefined
+  const [, record = '', generation, edition, writer = '', number, part = '0', parts = '1'] = found
+  const parsed = {
+    record,
+    generation: Number(generation),
+    edition: edition === undefined ? undefined : Number.parseInt(edition, 36),
+    writer,
+    number: Number(number),
+    part: Number(part),
+    parts: Number(parts)
+  }
+  return parsed.part < parsed.parts ? parsed : undefined
+}
+
+/** Each entry as a record by itself. A watch gives the same entries again after every change. */
+const asRecords = new WeakMap<RangeEntry, LogRecord>()
+
+/** The records of which all parts are among the entries. */
+export function recordsOf(entries: readonly RangeEntry[]): readonly LogRecord[] {
+  const records: LogRecord[] = []
+  const begun = new Map<string, LogRecord[]>()
+  for (const entry of entries) {
+    const alone = asRecords.get(entry) ?? recordOf(entry)
+    const { name } = alone
+    if (name === undefined || name.parts === 1) {
+      records.push(alone)
+      continue
+    }
+    const parts = [...(begun.get(name.record) ?? []), alone]
+    begun.set(name.record, parts)
+    if (parts.length === name.parts) records.push(joined(name, parts))
+  }
+  return records
+}
+
+/**
+ * The siblings of a whole item are updates of their own. Those of a part come from a retry, and are
+ * all the same.
+ */
+export function updatesOf({ entries }: LogRecord): readonly Uint8Array[] {
+  if (entries.length === 1) return entries.flatMap(({ values }) => values)
+  return [concatBytes(...entries.flatMap(({ values }) => values.slice(0, 1)))]
+}
+
+/**
+ * Yjs takes updates in any order, but is much faster if none comes before those that it builds on.
+ */
+export function inLikelyOrder(records: readonly LogRecord[]): readonly LogRecord[] {
+  const snapshotBytes = ({ name, bytes }: LogRecord): number => (name?.generation === 0 ? 0 : bytes)
+  return records.toSorted((a, b) => snapshotBytes(b) - snapshotBytes(a) || timeOf(a) - timeOf(b))
+}
+
+/** The hybrid time at which a record was last written. */
+export function timeOf({ entries }: LogRecord): number {
+  return Math.max(0, ...(entries[0]?.siblings.map(({ hybridTime }) => hybridTime) ?? []))
+}
+
+function recordOf(entry: RangeEntry): LogRecord {
+  const record = {
+    version: [entry.itemText, ...entry.siblings.map(({ requestId }) => requestId)].join(' '),
+    name: parsedName(entry.itemText),
+    entries: [entry],
+    bytes: entry.values.reduce((bytes, { length }) => bytes + length, 0)
+  }
+  asRecords.set(entry, record)
+  return record
+}
+
+function joined(name: ItemName, parts: readonly LogRecord[]): LogRecord {
+  return {
+    version: name.record,
+    name,
+    entries: parts
+      .toSorted((a, b) => (a.name?.part ?? 0) - (b.name?.part ?? 0))
+      .flatMap(({ entries }) => entries),
+    bytes: parts.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+}

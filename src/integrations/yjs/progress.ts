@@ -1,0 +1,67 @@
+/** Follows the writes of a document from the outbox to the servers. */
+import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
+import type { Live } from '../../store/support/live.ts'
+import { pause } from '../../store/support/surroundings.ts'
+import type { DocParts } from './parts.ts'
+import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
+
+/** As long as a put waits for the owners by default, before it resolves from the disk. */
+const answerWaitMs = 2500
+const askEveryMs = 50
+
+export class Progress {
+  readonly #parts: DocParts
+  readonly #scopes: readonly Live<SyncState>[]
+
+  constructor(parts: DocParts) {
+    const { peer, log, key } = parts
+    this.#parts = parts
+    this.#scopes = [peer.sync({ list: log }), peer.sync({ key })]
+  }
+
+  /** Where the writes of the log and of the key are. */
+  get state(): SyncState {
+    const states = this.#scopes.map(scope => scope.snapshot())
+    return states.find(state => state !== 'on the server') ?? 'on the server'
+  }
+
+  /** True with full replication and no server, where edits never get further than `'saved here'`. */
+  get isPeerToPeer(): boolean {
+    const { peer } = this.#parts
+    return (
+      isFullyReplicated(peer.ring()) &&
+      !peer.members().some(({ durable, connection }) => durable && connection !== undefined)
+    )
+  }
+
+  /** Calls `listener` whenever `state` may have changed. Returns a function that unsubscribes. */
+  subscribe(listener: () => void): () => void {
+    const ends = this.#scopes.map(scope => scope.subscribe(listener))
+    return () => ends.forEach(end => end())
+  }
+
+  /** Resolves when the owners have answered, or when it is clear that they do not. */
+  async answered(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < answerWaitMs && (await this.#isOnItsWay());) {
+      const changed = new AbortController()
+      const { state } = this
+      const unsubscribe = this.subscribe(() => this.state !== state && changed.abort())
+      await pause(this.#parts.surroundings, askEveryMs, changed.signal)
+      unsubscribe()
+      waitedMs += askEveryMs
+    }
+  }
+
+  async #isOnItsWay(): Promise<boolean> {
+    const [{ peer, isOwnKey }, { state }] = [this.#parts, this]
+    const isOwn = ({ keys }: OutboxWrite): boolean => keys.some(isOwnKey)
+    if (peer.stopped().snapshot() !== undefined) return false
+    // The list of refused writes, which has the error, follows the state by a moment.
+    if (state === 'refused') return !peer.refused().snapshot().some(isOwn)
+    if (state !== 'saving' && state !== 'saved here') return false
+    if (peer.members().some(({ durable }) => durable)) return true
+    // In a cluster without a server, the state stays at 'saved here'.
+    const unsent = await peer.outbox().catch(() => [])
+    return unsent.some(write => write.state === 'waiting' && isOwn(write))
+  }
+}

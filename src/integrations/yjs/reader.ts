@@ -1,0 +1,295 @@
+/**
+ * Applies what is stored of a document to its `Doc`: the records of the log that the key counts,
+ * and the values of the key itself, where 817c4ac saves the whole document. Both are watched, so
+ * they come from the disk while the device is offline, and have its unsent edits.
+ */
+import { applyUpdate, getState, transact } from 'yjs'
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { RangeChange, Source, WatchChange } from '../../store/api/requests.ts'
+import { pause } from '../../store/support/surroundings.ts'
+import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
+import { hasCode, listenerThrew } from './failures.ts'
+import { clocksOf } from './gaps.ts'
+import { inLikelyOrder, recordsOf, updatesOf, type ItemName, type LogRecord } from './log-items.ts'
+import { retryMs, type DocParts } from './parts.ts'
+import { spansOf, type Span } from './updates.ts'
+
+/** What a watch has shown of the key or of the log. */
+interface Shown {
+  readonly from: Source
+  readonly isWhole: boolean
+  readonly isEmpty: boolean
+}
+
+/** What has come of applying a value or a record. */
+interface Verdict {
+  readonly spans: readonly Span[]
+  /** Why it cannot be read. */
+  readonly error: StoreError | undefined
+}
+
+export interface ReaderEvents {
+  /** The key, the records or `isLoaded` have changed. */
+  changed(): void
+  /** The document cannot be read until something changes, such as the ticket. */
+  refused(error: StoreError): void
+  /** The peer has stopped, or the sync has. */
+  ended(): void
+}
+
+export class Reader {
+  /** The key as its watch has last shown it. */
+  key: WatchChange | undefined
+  editions: Editions = allEditions
+  /** All records of the log, also those of a deleted document. */
+  stored: readonly LogRecord[] = []
+  /** Those that count and can be read. All of them have been applied. */
+  records: readonly LogRecord[] = []
+  /** The same for the values of the key. */
+  keyValues: readonly Uint8Array[] = []
+  isLoaded = false
+  readonly #parts: DocParts
+  readonly #events: ReaderEvents
+  readonly #shown: { key?: Shown; log?: Shown } = {}
+  #keyVerdicts: readonly Verdict[] = []
+  /** For each version of a record that counts. */
+  #verdicts = new Map<string, Verdict>()
+  /** For each writer, the highest number among its records that were applied. */
+  readonly #reached = new Map<string, number>()
+  /** For each client of Yjs, the highest clock that was applied since the last whole save. */
+  readonly #applied = new Map<number, number>()
+  #isAsking = false
+
+  constructor(parts: DocParts, events: ReaderEvents) {
+    const { peer, key, log, signal } = parts
+    this.#parts = parts
+    this.#events = events
+    const ofKey = (): AsyncIterable<WatchChange> => peer.watch(key, { signal })
+    const ofLog = (): AsyncIterable<RangeChange> =>
+      peer.watchRange(log, { limit: Infinity, signal })
+    void Promise.all([
+      this.#follow('reading the key', ofKey, change => this.#takeKey(change)),
+      this.#follow('reading the log', ofLog, change => this.#takeLog(change))
+    ]).then(() => events.ended())
+  }
+
+  /** True while the key and the records are those that the owners have. */
+  get isCurrent(): boolean {
+    const [{ key, log }, { failures }] = [this.#shown, this.#parts]
+    const failure = failures.of('reading the key') ?? failures.of('reading the log')
+    return key?.from === 'owners' && log?.from === 'owners' && failure === undefined
+  }
+
+  /** The records of a deleted document. */
+  get uncounted(): readonly LogRecord[] {
+    return this.stored.filter(record => !counts(this.editions, record))
+  }
+
+  /** True if the `Doc` has edits that were stored once, and are no longer. */
+  get hasLostEdits(): boolean {
+    const verdicts = [...this.#keyVerdicts, ...this.#verdicts.values()]
+    const [clocks, { store }] = [clocksOf(verdicts.flatMap(({ spans }) => spans)), this.#parts.doc]
+    return [...this.#applied].some(
+      ([client, clock]) => (clocks.get(client) ?? 0) < Math.min(clock, getState(store, client))
+    )
+  }
+
+  /** The whole `Doc` is being saved, so nothing is lost any more. */
+  savedWhole(): void {
+    this.#applied.clear()
+  }
+
+  /** True if the `Doc` may have the edits of this record. */
+  hasMet({ writer, number }: ItemName): boolean {
+    return number <= (this.#reached.get(writer) ?? -1)
+  }
+
+  /** The context of an item of the log, if it is shown with this write and no other. */
+  contextOf(key: Uint8Array, requestId: string): Context | undefined {
+    const entry = this.stored
+      .flatMap(({ entries }) => entries)
+      .find(each => equalBytes(each.key, key))
+    return entry?.siblings.every(sibling => sibling.requestId === requestId) === true
+      ? entry.context
+      : undefined
+  }
+
+  /** A watch that is refused ends. The grant may come back, so it is begun again. */
+  async #follow<Change>(
+    source: 'reading the key' | 'reading the log',
+    watch: () => AsyncIterable<Change>,
+    take: (change: Change) => void
+  ): Promise<void> {
+    const { failures, surroundings, signal } = this.#parts
+    while (!signal.aborted) {
+      try {
+        for await (const change of watch()) {
+          if (isOver(signal)) return
+          take(change)
+          failures.passed(source)
+          this.#judgeLoaded()
+          this.#events.changed()
+        }
+        return
+      } catch (cause) {
+        if (hasCode(cause, 'ERR_CLOSED') || isOver(signal)) return
+        const error = failures.began(source, cause)
+        if (!error.retryable) this.#events.refused(error)
+        await pause(surroundings, retryMs, signal)
+      }
+    }
+  }
+
+  #takeKey(change: WatchChange): void {
+    const { key, values, from } = change
+    const verdicts = this.#applying(
+      () => (this.#keyVerdicts = values.map(value => this.#apply(key, [value])))
+    )
+    this.key = change
+    this.keyValues = values.filter((_, index) => verdicts[index]?.error === undefined)
+    // A key that only lists the document says nothing of its text, which is in the log.
+    const isEmpty = verdicts.every(({ spans, error }) => spans.length === 0 && error === undefined)
+    this.#shown.key = { from, isWhole: true, isEmpty }
+    this.#report('key value', verdicts)
+    this.#applyLog()
+  }
+
+  #takeLog({ entries, from, isWhole }: RangeChange): void {
+    this.stored = recordsOf(entries)
+    this.#shown.log = { from, isWhole, isEmpty: entries.length === 0 }
+    this.#applyLog()
+  }
+
+  #applyLog(): void {
+    // A `Doc` cannot take text back, so the log waits until the key has said what counts.
+    if (this.key === undefined && !this.isLoaded) return
+    this.editions = this.key ? editionsOf(this.key.siblings, this.stored) : allEditions
+    const records = this.stored.filter(record => counts(this.editions, record))
+    const [known, verdicts] = [this.#verdicts, new Map<string, Verdict>()]
+    const fresh: LogRecord[] = []
+    for (const record of records) {
+      const verdict = known.get(record.version)
+      if (verdict === undefined) fresh.push(record)
+      else verdicts.set(record.version, verdict)
+    }
+    // An observer may edit the `Doc`, and its save asks what is stored.
+    this.#verdicts = verdicts
+    if (fresh.length > 0)
+      this.#applying(() =>
+        inLikelyOrder(fresh).map(record => verdicts.set(record.version, this.#applyRecord(record)))
+      )
+    this.records = records.filter(({ version }) => verdicts.get(version)?.error === undefined)
+    this.#report('log value', [...verdicts.values()])
+  }
+
+  /**
+   * Observers run when the transaction ends. So an exception that comes out of it is theirs, and
+   * says nothing about the values.
+   */
+  #applying<Result>(apply: () => readonly Result[]): readonly Result[] {
+    let results: readonly Result[] = []
+    try {
+      transact(this.#parts.doc, () => (results = apply()), this, false)
+    } catch (cause) {
+      this.#parts.failures.tell(listenerThrew('Yjs document', cause))
+    }
+    return results
+  }
+
+  #applyRecord(record: LogRecord): Verdict {
+    const { name, entries } = record
+    if (name === undefined) {
+      const cause = new RangeError('The name of the item is not that of a record.')
+      return { spans: [], error: unreadable(entries[0]?.key, cause) }
+    }
+    if (!this.hasMet(name)) this.#reached.set(name.writer, name.number)
+    return this.#apply(entries[0]?.key, updatesOf(record))
+  }
+
+  /** Applies the values that can be read. */
+  #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): Verdict {
+    const applied: (readonly Span[])[] = []
+    let error: StoreError | undefined
+    for (const value of values) {
+      try {
+        const spans = spansOf(value)
+        applyUpdate(this.#parts.doc, value, this)
+        applied.push(spans)
+      } catch (cause) {
+        error = unreadable(key, cause)
+      }
+    }
+    const spans = applied.flat()
+    for (const { client, to } of spans)
+      this.#applied.set(client, Math.max(to, this.#applied.get(client) ?? 0))
+    return { spans, error }
+  }
+
+  #report(source: 'key value' | 'log value', verdicts: readonly Verdict[]): void {
+    const error = verdicts.find(verdict => verdict.error !== undefined)?.error
+    if (error === undefined) this.#parts.failures.passed(source)
+    else this.#parts.failures.began(source, error)
+  }
+
+  #judgeLoaded(): void {
+    if (this.isLoaded) return
+    const { key, log } = this.#shown
+    // Owners that have never received the log cannot call it whole, and have no more to give.
+    if (key?.isWhole === true && (log?.isWhole === true || log?.from === 'owners'))
+      this.isLoaded = true
+    else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty))
+      void this.#settleForKept()
+  }
+
+  /**
+   * A device may know only the key, because 817c4ac has read it, or only a part of the log, because
+   * the document was made offline. A watch of what it does not know waits in silence. So reads find
+   * out whether more can come, and if not, the document is what the device has.
+   */
+  async #settleForKept(): Promise<void> {
+    const { peer, key, log, surroundings, signal } = this.#parts
+    const hasAllThereIs = async (
+      which: 'key' | 'log',
+      read: () => Promise<{ readonly from: Source }>
+    ): Promise<boolean> => {
+      if (this.#shown[which]?.isWhole === true) return true
+      return read().then(
+        ({ from }) => from === 'kept' && this.#shown[which] !== undefined,
+        (error: unknown) => hasCode(error, 'ERR_NOT_KNOWN_YET')
+      )
+    }
+    this.#isAsking = true
+    for (
+      let waitMs = 50;
+      !this.isLoaded && !signal.aborted && peer.status().state !== 'stopped';
+      waitMs = Math.min(2 * waitMs, retryMs)
+    ) {
+      const answers = await Promise.all([
+        hasAllThereIs('key', async () => peer.get(key, { signal })),
+        hasAllThereIs('log', async () => peer.range(log, { limit: 1, signal }))
+      ])
+      if (answers.includes(false)) await pause(surroundings, waitMs, signal)
+      else this.#setLoaded()
+    }
+  }
+
+  #setLoaded(): void {
+    this.isLoaded = true
+    this.#applyLog()
+    this.#events.changed()
+  }
+}
+
+/** A function, because the compiler takes a signal that it has checked once for unchanged. */
+function isOver(signal: AbortSignal): boolean {
+  return signal.aborted
+}
+
+function unreadable(key: Uint8Array | undefined, cause: unknown): StoreError {
+  const message =
+    'A value of this document is no Yjs update. ' +
+    'It stays stored under details.key, and the rest of the document works.'
+  return new StoreError('ERR_VALUE_MALFORMED', message, { cause, details: { key } })
+}

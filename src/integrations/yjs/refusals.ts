@@ -1,0 +1,88 @@
+/**
+ * Follows the writes of a document that the owners have refused. They wait in `peer.refused()`.
+ *
+ * A `Doc` cannot take an edit back, and its later edits build on it. If the application discards
+ * such a write, those would be stored and yet never be shown to anybody. So when a refusal has
+ * ended in whatever way, a `Doc` that has the edit is saved whole.
+ */
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { RefusedWrite } from '../../store/api/sync.ts'
+import { parsedName, type ItemName } from './log-items.ts'
+import type { DocParts } from './parts.ts'
+
+/** The servers do not tell when they have room for more keys. */
+const fullRetryMs = 16_000
+
+export interface RefusalEvents {
+  /** True if the `Doc` may have the edits of this record. */
+  hasMet(name: ItemName): boolean
+  saveWhole(): void
+  keyIsRefused(): void
+  logIsFull(): void
+}
+
+export class Refusals {
+  readonly #parts: DocParts
+  #isWholeDue = false
+  #cancelRetry: (() => void) | undefined
+
+  constructor(parts: DocParts, events: RefusalEvents) {
+    const { peer, key, items, failures, signal } = parts
+    this.#parts = parts
+    const isOfKey = ({ keys }: RefusedWrite): boolean => keys.some(each => equalBytes(each, key))
+    const isInDoc = ({ item, values }: RefusedWrite): boolean => {
+      const name = parsedName(item)
+      return (
+        values[0] !== undefined &&
+        name?.generation === 0 &&
+        (name.writer === items.writer || events.hasMet(name))
+      )
+    }
+    const unsubscribe = peer.refused().subscribe(() => {
+      const writes = this.#writes()
+      const [first] = writes
+      if (writes.some(isOfKey)) events.keyIsRefused()
+      this.#isWholeDue ||= writes.some(write => isOfKey(write) || isInDoc(write))
+      if (this.#refusedWith('ERR_LIST_FULL').length > 0) events.logIsFull()
+      if (this.#refusedWith('ERR_MAX_KEYS').length > 0) this.#retryLater()
+      if (first !== undefined) return void failures.began('refusal', first.error)
+      if (this.#isWholeDue) events.saveWhole()
+      this.#isWholeDue = false
+      failures.passed('refusal')
+    })
+    signal.addEventListener('abort', () => {
+      unsubscribe()
+      this.#cancelRetry?.()
+    })
+  }
+
+  /** That of the oldest refused write. It is known after the sync has stopped, too. */
+  get error(): StoreError | undefined {
+    return this.#writes()[0]?.error
+  }
+
+  /** Sends again what was refused for this reason. If that fails, it stays listed. */
+  retry(code: StoreError['code']): void {
+    for (const write of this.#refusedWith(code)) write.retry().catch(() => undefined)
+  }
+
+  #retryLater(): void {
+    this.#cancelRetry ??= this.#parts.surroundings.schedule(fullRetryMs, () => {
+      this.#cancelRetry = undefined
+      this.retry('ERR_MAX_KEYS')
+    })
+  }
+
+  #writes(): readonly RefusedWrite[] {
+    const { peer, isOwnKey } = this.#parts
+    return peer
+      .refused()
+      .snapshot()
+      .filter(({ keys }) => keys.some(isOwnKey))
+  }
+
+  #refusedWith(code: StoreError['code']): readonly RefusedWrite[] {
+    return this.#writes().filter(({ error }) => error.code === code)
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * Hands each edit to the peer at once, with a put that waits for the device's disk and not for the
+ * network. From there on the outbox has it.
+ *
+ * An edit is added to the item of the edits before it, until that item is full. So typing costs one
+ * key for a few words. Offline an item takes much more, because the outbox folds the unsent writes
+ * of one key into one.
+ */
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Context } from '../../store/api/keys.ts'
+import type { PutResult } from '../../store/api/requests.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { hasCode } from './failures.ts'
+import { retryMs, type DocParts } from './parts.ts'
+import { joined, merged } from './updates.ts'
+
+/** Online, each edit sends its whole item again, to the servers and to every reader. */
+const itemBytesMax = { online: 512, offline: 4096 } as const
+/**
+ * An item can be written again only with the context that its last put returns. An edit waits this
+ * long for that, and then gets a new item.
+ */
+const contextWaitMs = 25
+const retryMsMax = 16_000
+
+export interface Put {
+  readonly key: Uint8Array
+  value: Uint8Array
+  context?: Context | undefined
+  readonly expiresAt?: number
+  /** That of an attempt which may have been stored, so that the next one counts once. */
+  requestId?: string | undefined
+  /** That of the last put that has succeeded. */
+  storedAs?: string
+}
+
+export interface SaverEvents {
+  isOffline(): boolean
+  /** The context of an item that the log shows with this write alone. */
+  contextOf(key: Uint8Array, requestId: string): Context | undefined
+  /** A put has ended, well or not. */
+  ended(error: unknown): void
+}
+
+export class Saver {
+  readonly #parts: DocParts
+  readonly #events: SaverEvents
+  readonly #underWay = new Map<Put, Promise<unknown>>()
+  /** Puts that the peer has not taken, as on a full disk. Their edits are only in the `Doc`. */
+  readonly #failed = new Set<Put>()
+  /** The latest item, and how many more saves it takes. */
+  #open: { readonly put: Put; savesLeft: number } | undefined
+  /** The edits that wait for its context. */
+  #edits: Uint8Array[] = []
+  #cancelWait: (() => void) | undefined
+  #retryMs = retryMs
+  #cancelRetry: (() => void) | undefined
+
+  constructor(parts: DocParts, events: SaverEvents) {
+    this.#parts = parts
+    this.#events = events
+    parts.signal.addEventListener('abort', () => this.#cancelRetry?.())
+  }
+
+  /** True while some edits are on no disk. */
+  get hasUnsaved(): boolean {
+    return this.#underWay.size + this.#failed.size > 0
+  }
+
+  add(update: Uint8Array): void {
+    this.#edits.push(update)
+    if (this.#open === undefined || !this.#underWay.has(this.#open.put)) this.flush()
+    else this.#cancelWait ??= this.#parts.surroundings.schedule(contextWaitMs, () => this.flush())
+  }
+
+  /** Hands over the edits that wait. */
+  flush(): void {
+    this.#cancelWait?.()
+    this.#cancelWait = undefined
+    if (this.#edits.length === 0) return
+    const update = merged(this.#edits)
+    this.#edits = []
+    const open = this.#open
+    if (open !== undefined && this.#hasRoom(open.put, open.savesLeft, update)) {
+      const { key, value, context, storedAs = '' } = open.put
+      open.put.value = joined(merged([value, update]))
+      // A put's context names up to eight writes, at 40 bytes each. That of the log has fewer.
+      open.put.context = this.#events.contextOf(key, storedAs) ?? context
+      open.put.requestId = undefined
+      open.savesLeft -= 1
+      return void this.put(open.put)
+    }
+    const { items, log, surroundings } = this.#parts
+    const parts = items.itemsOf(update, 0)
+    for (const { name, value } of parts) {
+      const put = { key: keyBytes([log, name]), value }
+      this.#open =
+        parts.length === 1 ? { put, savesLeft: surroundings.savesPerItem - 1 } : undefined
+      void this.put(put)
+    }
+  }
+
+  /** Resolves without a result if the put has failed. It is then told, and tried again. */
+  put(put: Put): Promise<PutResult | undefined> {
+    this.#failed.delete(put)
+    const { key, context, value, requestId, expiresAt } = put
+    const ended = this.#parts.peer
+      .put(key, context, value, { until: 'saved here', requestId, expiresAt })
+      .then(
+        result => this.#stored(put, result),
+        (error: unknown) => this.#notStored(put, error)
+      )
+    this.#underWay.set(put, ended)
+    return ended
+  }
+
+  retry(): void {
+    this.#cancelRetry?.()
+    this.#cancelRetry = undefined
+    for (const put of [...this.#failed]) void this.put(put)
+  }
+
+  /** Resolves when the edits so far are in the outbox, or have failed. */
+  async handedOver(): Promise<void> {
+    this.flush()
+    await Promise.all(this.#underWay.values())
+  }
+
+  /** Resolves when the edits so far are on a disk, however many more follow. */
+  async saved(): Promise<void> {
+    this.retry()
+    const isWaiting = this.#edits.length > 0
+    await Promise.all(this.#underWay.values())
+    if (isWaiting) await Promise.all(this.#underWay.values())
+    const failure = this.#parts.failures.of('saving')
+    if (failure !== undefined) throw failure
+  }
+
+  #hasRoom(put: Put, savesLeft: number, update: Uint8Array): boolean {
+    if (this.#underWay.has(put)) return false
+    const bytes = put.value.length + update.length
+    return this.#events.isOffline()
+      ? bytes <= itemBytesMax.offline
+      : bytes <= itemBytesMax.online && savesLeft > 0
+  }
+
+  #stored(put: Put, result: PutResult): PutResult {
+    const { peer, key, failures } = this.#parts
+    put.context = result.context
+    put.storedAs = result.requestId
+    // This value has all edits of the item's earlier ones, so the user sees one refused write.
+    for (const write of peer.refused().snapshot()) {
+      const isEarlier = write.error.details['requestId'] !== result.requestId
+      if (isEarlier && !equalBytes(put.key, key) && write.keys.some(k => equalBytes(k, put.key)))
+        write.discard().catch(() => undefined)
+    }
+    this.#underWay.delete(put)
+    if (this.#failed.size === 0) {
+      this.#retryMs = retryMs
+      failures.passed('saving')
+    }
+    this.#ended(put, undefined)
+    return result
+  }
+
+  #notStored(put: Put, cause: unknown): undefined {
+    const { failures, surroundings, signal } = this.#parts
+    if (isStoreError(cause) && cause.outcome !== 'none')
+      put.requestId ??= cause.details['requestId'] as string | undefined
+    this.#underWay.delete(put)
+    this.#failed.add(put)
+    if (this.#cancelRetry === undefined && !signal.aborted && !hasCode(cause, 'ERR_CLOSED')) {
+      this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.retry())
+      this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax)
+    }
+    this.#ended(put, failures.began('saving', cause))
+    return undefined
+  }
+
+  #ended(put: Put, error: unknown): void {
+    if (put === this.#open?.put) this.flush()
+    this.#events.ended(error)
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The public calls for Yjs documents. `README.md` in this folder says how a document is stored.
+ */
+import type { Doc } from 'yjs'
+import { logOf } from '../../dynamo/core/document-log.ts'
+import { StoreError, type WriteOutcome } from '../../dynamo/core/errors.ts'
+import type { ClearOptions } from '../../store/api/clearing.ts'
+import type { KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Source } from '../../store/api/requests.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { DocSync } from './doc-sync.ts'
+import { hasCode } from './failures.ts'
+import { realSurroundings } from './surroundings.ts'
+import type { DocOptions, SyncedDoc } from './synced-doc.ts'
+
+/**
+ * Keeps `doc` and the document at a key in sync, in both directions. A save costs about the size of
+ * its edits, however large the document is.
+ *
+ * @example const note = syncDoc(peer, ['notes', 'today'], doc)
+ */
+export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions = {}): SyncedDoc {
+  const has = (object: unknown, method: string): boolean =>
+    typeof Reflect.get(Object(object), method) === 'function'
+  if (!has(doc, 'transact'))
+    throw new StoreError('ERR_OPTIONS', 'syncDoc needs a Doc of Yjs as its third argument.')
+  if (options.awareness !== undefined && !has(options.awareness, 'getLocalState'))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'awareness must be an Awareness of y-protocols: new Awareness(doc).'
+    )
+  return new DocSync(peer, key, doc, options, realSurroundings)
+}
+
+/**
+ * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits
+ * it saves all of it again. Offline it fails with `ERR_NOT_KNOWN_YET`, and otherwise like
+ * `Peer.deleteList`. After an error the document is still listed, so call it again.
+ *
+ * @example await deleteDoc(peer, ['notes', 'today'])
+ */
+export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOptions): Promise<void> {
+  const bytes = keyBytes(key)
+  const [log, reading] = [logOf(bytes), { timeoutMs: options?.timeoutMs, signal: options?.signal }]
+  const { values, context } = await fromOwners(peer.get(bytes, reading), 'none')
+  await fromOwners(peer.range(log, { ...reading, limit: 1 }), 'none')
+  await fromOwners(peer.deleteList(log, options), 'indeterminate')
+  if (values.length > 0) await peer.delete(bytes, context, options)
+}
+
+/**
+ * A device's own copy may lack edits, or a snapshot of the whole text. They would stay on the
+ * servers, under a key that nothing lists.
+ */
+async function fromOwners<Result extends { readonly from: Source }>(
+  call: Promise<Result>,
+  outcome: WriteOutcome
+): Promise<Result> {
+  const result = await call.catch((error: unknown) => {
+    if (!hasCode(error, 'ERR_NOT_KNOWN_YET')) throw error
+  })
+  if (result?.from === 'owners') return result
+  const message =
+    'Only the servers know all edits of a document, and they do not answer. ' +
+    'Call deleteDoc again when this device is online.'
+  throw new StoreError('ERR_NOT_KNOWN_YET', message, { outcome })
+}

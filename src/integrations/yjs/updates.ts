@@ -1,0 +1,133 @@
+/**
+ * Checks and merges Yjs updates. All are in Yjs's first format, which is that of a document's
+ * `update` event.
+ */
+import {
+  applyUpdate,
+  compareIDs,
+  ContentString,
+  decodeUpdate,
+  diffUpdate,
+  Doc,
+  encodeStateAsUpdate,
+  encodeStateVector,
+  Item,
+  mergeUpdates,
+  parseUpdateMeta,
+  Skip,
+  UpdateEncoderV1
+} from 'yjs'
+import { Writer } from '../../dynamo/core/bytes/codec.ts'
+
+/** The edits of one client of Yjs, from one clock up to another. */
+export interface Span {
+  readonly client: number
+  readonly from: number
+  readonly to: number
+}
+
+/** The update that changes nothing. */
+export const emptyUpdate: Uint8Array = Uint8Array.of(0, 0)
+
+/**
+ * Yjs sorts all updates of a merge again for each of their edits, so many are merged in rounds of
+ * this many.
+ */
+const mergeWidth = 16
+
+/**
+ * The edits that an update has.
+ *
+ * @throws if `value` is anything but one whole update
+ */
+export function spansOf(value: Uint8Array): readonly Span[] {
+  const spans: { client: number; from: number; to: number }[] = []
+  for (const struct of decodeUpdate(value).structs) {
+    if (struct instanceof Skip) continue
+    const [{ client, clock }, last] = [struct.id, spans.at(-1)]
+    if (last?.client === client && last.to === clock) last.to += struct.length
+    else spans.push({ client, from: clock, to: clock + struct.length })
+  }
+  // Yjs ignores whatever follows an update. So it takes many foreign values for an empty one, among
+  // them those of its own second format. A value is an update only if its last byte is needed.
+  try {
+    decodeUpdate(value.subarray(0, -1))
+  } catch {
+    return spans
+  }
+  throw new RangeError(
+    'The value goes on after the end of an update. ' +
+      "If it is in Yjs's second format, use convertUpdateFormatV2ToV1."
+  )
+}
+
+export function isUpdate(value: Uint8Array): boolean {
+  try {
+    spansOf(value)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** One update that has all of these. It keeps what they have deleted. */
+export function merged(updates: readonly Uint8Array[]): Uint8Array {
+  if (updates.length <= mergeWidth) return mergeUpdates([...updates])
+  const groups = Array.from(
+    { length: Math.ceil(updates.length / mergeWidth) },
+    (_, index) => index * mergeWidth
+  )
+  return merged(groups.map(start => mergeUpdates(updates.slice(start, start + mergeWidth))))
+}
+
+/**
+ * The same update, in which letters that were typed in a row are one insertion. A merge keeps them
+ * apart, at about 17 bytes each. A `Doc` joins them in this way too, but cannot give its latest
+ * edits without all that it has ever deleted.
+ */
+export function joined(update: Uint8Array): Uint8Array {
+  const runs: ReturnType<typeof decodeUpdate>['structs'] = []
+  for (const struct of decodeUpdate(update).structs) {
+    const last = runs.at(-1)
+    if (last instanceof Item && struct instanceof Item && goesOn(last, struct)) {
+      last.content.mergeWith(struct.content)
+      last.length += struct.length
+    } else if (!(struct instanceof Skip)) runs.push(struct)
+  }
+  const deletes = diffUpdate(update, encodeStateVector(parseUpdateMeta(update).to))
+  const insertions = runs.map(run => {
+    const [out, encoder] = [new Writer(), new UpdateEncoderV1()]
+    run.write(encoder, 0)
+    // One client with one struct, and then no deletes.
+    for (const number of [1, 1, run.id.client, run.id.clock]) out.varint(number)
+    out.raw(encoder.toUint8Array())
+    out.varint(0)
+    return out.finish()
+  })
+  return merged([...insertions, deletes])
+}
+
+function goesOn(left: Item, right: Item): boolean {
+  return (
+    left.content instanceof ContentString &&
+    right.content instanceof ContentString &&
+    right.id.client === left.id.client &&
+    right.id.clock === left.id.clock + left.length &&
+    compareIDs(right.origin, left.lastId) &&
+    compareIDs(right.rightOrigin, left.rightOrigin)
+  )
+}
+
+/**
+ * The state of a fresh document that has got these updates. It forgets deleted content if `like`
+ * does, and keeps updates with gaps.
+ */
+export function stateAfter(updates: readonly Uint8Array[], like: Doc): Uint8Array {
+  const fresh = new Doc({ gc: like.gc, gcFilter: like.gcFilter })
+  fresh.transact(() => {
+    for (const update of updates) applyUpdate(fresh, update)
+  })
+  const state = encodeStateAsUpdate(fresh)
+  fresh.destroy()
+  return state
+}

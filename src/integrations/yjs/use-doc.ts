@@ -1,0 +1,139 @@
+/** React's hook for a Yjs document. */
+import { useEffect, useRef, useState, useSyncExternalStore } from 'react'
+import { Awareness } from 'y-protocols/awareness'
+import { Doc } from 'yjs'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { KeyInput } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SyncState } from '../../store/api/sync.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { useStopped } from '../react/live-hooks.ts'
+import { syncDoc } from './sync-doc.ts'
+import type { DocOptions, SyncedDoc } from './synced-doc.ts'
+
+export interface UseDocOptions extends Pick<DocOptions, 'onError'> {
+  /**
+   * Becomes the field `user` of the awareness. Editors show its `name` and `color` at the cursor.
+   */
+  readonly user?: Readonly<Record<string, unknown>> | undefined
+}
+
+export interface OpenDoc {
+  /**
+   * `undefined` without a peer or a key, and in the first render with them. It stays the same
+   * object until one of them changes. A stopped peer opens no document, and `forget` takes an open
+   * one away.
+   */
+  readonly doc: Doc | undefined
+  /** Who has the document open, with their cursors. It comes and goes with `doc`. */
+  readonly awareness: Awareness | undefined
+  /**
+   * True once the stored document has been applied. Offline it stays false for a document that this
+   * device has never seen, such as a new one. `doc` takes edits before that, and the two merge.
+   */
+  readonly isLoaded: boolean
+  /** True while `doc` has what the servers have, and follows their changes. */
+  readonly isCaughtUp: boolean
+  /**
+   * True if `doc` shows a document that has been deleted or has expired since. A further edit saves
+   * all of it again.
+   */
+  readonly isDeleted: boolean
+  /**
+   * Where the edits are. It is `'refused'` for as long as there is an `error`, and otherwise
+   * `undefined` without a `doc`.
+   */
+  readonly sync: SyncState | undefined
+  /**
+   * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
+   * the peer has stopped.
+   */
+  readonly error: StoreError | undefined
+}
+
+/** A test of `doc`, `awareness` or `isLoaded` tells the compiler that the first two are there. */
+type DocOrNone =
+  | { readonly doc: Doc; readonly awareness: Awareness }
+  | { readonly doc: undefined; readonly awareness: undefined; readonly isLoaded: false }
+
+interface Opened {
+  readonly peer: Peer
+  readonly name: string
+  readonly doc: Doc
+  readonly awareness: Awareness
+  readonly synced: SyncedDoc
+}
+
+const closed = {
+  isLoaded: false,
+  isCaughtUp: false,
+  isDeleted: false,
+  sync: undefined,
+  error: undefined
+} as const
+const neverChanges = () => (): void => undefined
+
+/**
+ * The document at a key, with the cursors of all who have it open. It is synced while the component
+ * is mounted, and then saved and destroyed. Edits do not render the component again: give `doc` to
+ * an editor, or observe it.
+ *
+ * @example const { doc, awareness, isLoaded, sync } = useDoc(peer, ['notes', 'today'], { user: { name: 'Ada', color: '#30bced' } })
+ */
+export function useDoc(
+  peer: Peer | undefined,
+  key: KeyInput | undefined,
+  { user, onError }: UseDocOptions = {}
+): OpenDoc & DocOrNone {
+  const name = key === undefined ? undefined : toMapKey(keyBytes(key))
+  const [last, setLast] = useState<Opened>()
+  const stopReason = useStopped(peer)
+  const isForgotten = stopReason?.details['isForgotten'] === true
+  const latest = useRef(onError)
+  useEffect(() => void (latest.current = onError))
+  useEffect(() => {
+    if (peer === undefined || key === undefined || name === undefined) return undefined
+    // The peer may have stopped since the render.
+    if (peer.stopped().snapshot() !== undefined) return undefined
+    const doc = new Doc()
+    const awareness = new Awareness(doc)
+    try {
+      setLast({
+        peer,
+        name,
+        doc,
+        awareness,
+        synced: syncDoc(peer, key, doc, { awareness, onError: error => latest.current?.(error) })
+      })
+    } catch (error) {
+      doc.destroy()
+      throw error
+    }
+    return () => {
+      // This also ends the sync and the awareness.
+      doc.destroy()
+      setLast(undefined)
+    }
+  }, [peer, name, isForgotten])
+  // The render that brings another key must not show the document of the former one.
+  const opened =
+    last !== undefined && last.peer === peer && last.name === name && !isForgotten
+      ? last
+      : undefined
+  // Without a `user` the field is left alone, because Tiptap fills it by itself.
+  useEffect(
+    () => user && opened?.awareness.setLocalStateField('user', user),
+    [opened, JSON.stringify(user)]
+  )
+  const { status } = opened?.synced ?? {}
+  const shown = useSyncExternalStore<Omit<OpenDoc, 'doc' | 'awareness'>>(
+    status?.subscribe ?? neverChanges,
+    status?.snapshot ?? (() => closed),
+    () => closed
+  )
+  const stopped = stopReason && { sync: 'refused' as const, error: stopReason }
+  return opened === undefined
+    ? { doc: undefined, awareness: undefined, ...closed, ...stopped }
+    : { doc: opened.doc, awareness: opened.awareness, ...shown, ...stopped }
+}

@@ -1,0 +1,254 @@
+/**
+ * Decides whether an app may start on a folder, and with which key. An empty store in the place of
+ * a lost one would tell every device that its lists are empty.
+ */
+import { randomUUID } from 'node:crypto'
+import { link, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join, sep } from 'node:path'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import {
+  makeFolder,
+  makePrivateFolder,
+  syncFolder
+} from '../../../adapters/filesystem/make-folder.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { authorityOf, createKey } from '../authority.ts'
+import { appNames, isContent, readLabel, type AppLabel } from './layout.ts'
+
+export interface FolderSettings {
+  /** An absolute path. */
+  readonly folder: string
+  readonly cluster: string
+  /** The key that an option or a variable gives. */
+  readonly key: string | undefined
+  /** The authorities of keys that are being replaced. */
+  readonly earlierAuthorities: readonly string[]
+  readonly join: readonly string[]
+  /** The URLs by which the equal machines of this app are joined. Its own may be among them. */
+  readonly machines: readonly string[]
+  readonly startAnew: boolean
+}
+
+export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices' | 'keyMadeAtMs'> {
+  readonly key: string
+  readonly isKeyNew: boolean
+  /** False for an app server that joins other servers, and has never had a store. */
+  readonly stores: boolean
+  /** True for one of several machines that has yet to get its data from the others. */
+  readonly isNewMachine: boolean
+  /** The file that a restore has left for this start. */
+  readonly restored: string | undefined
+  /** To be called once the store is open. */
+  readonly writeLabel: () => Promise<void>
+}
+
+const anewAdvice = 'start once with DYNAMESH_START_ANEW=1'
+
+export async function openAppFolder(settings: FolderSettings): Promise<AppFolder> {
+  const { folder, cluster, startAnew } = settings
+  await makeFolder(dirname(folder))
+  await makePrivateFolder(folder)
+  const found = await contentsOf(folder)
+  const { label, hasData, isRestored } = found
+  const joins = joinsOthers(settings)
+  checkFits(settings, found)
+  const isNewMachine = needsOthersData(settings, found)
+  const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
+  if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
+  const held = await keyOf(settings, found)
+  const { authority } = held
+  // Servers that this one joins know the key, so it has not been made for an empty folder.
+  const isMeant = startAnew || joins || (label !== undefined && label.authority !== authority)
+  const takesAllDevices = isMeant || label?.takesAllDevices === true
+  // A first start may have ended between its key and its label.
+  const isFirst = label === undefined && settings.key === undefined && !hadKey
+  const keyMadeAtMs = isFirst ? Date.now() : label?.keyMadeAtMs
+  const text = JSON.stringify({
+    format: 1,
+    cluster,
+    authority,
+    takesAllDevices,
+    keyMadeAtMs
+  } satisfies AppLabel)
+  return {
+    ...held,
+    takesAllDevices,
+    keyMadeAtMs,
+    stores: hasData || !joins || isNewMachine,
+    isNewMachine,
+    restored: isRestored ? join(folder, appNames.restored) : undefined,
+    // A full disk must not keep an app from starting, so nothing is written without need.
+    writeLabel: async () =>
+      text === JSON.stringify(label)
+        ? undefined
+        : writeWhole(join(folder, appNames.label), text, rename)
+  }
+}
+
+/** True if only a backup can give this folder its data. */
+export async function needsRestore(settings: FolderSettings): Promise<boolean> {
+  return !joinsOthers(settings) && !(await contentsOf(settings.folder)).hasData
+}
+
+const joinsOthers = (settings: FolderSettings): boolean =>
+  settings.join.length + settings.machines.length > 0
+
+function checkFits(
+  settings: FolderSettings,
+  { label, hasData, isJoining, isRestored }: Contents
+): void {
+  const { folder, cluster, machines } = settings
+  if (label !== undefined && label.cluster !== cluster) throw otherAppError(settings, label)
+  if (!hasData && settings.join.length === 0 && folder.split(sep).includes('.next'))
+    throw buildFolderError(folder)
+  if (machines.length === 0 && isJoining) throw halfFilledError(folder)
+  if (machines.length > 0 && isRestored) throw restoredMachineError(folder)
+}
+
+const needsOthersData = ({ machines }: FolderSettings, found: Contents): boolean =>
+  machines.length > 0 && (found.isJoining || !found.hasData)
+
+interface Contents {
+  readonly isJoining: boolean
+  readonly label: AppLabel | undefined
+  readonly hasKey: boolean
+  /** Somebody has put the key here, since a first start makes the store's folder before it. */
+  readonly hasOnlyKey: boolean
+  readonly isRestored: boolean
+  readonly hasData: boolean
+  readonly hasRun: boolean
+}
+
+async function contentsOf(folder: string): Promise<Contents> {
+  // Another process may be at its first start, which makes the key, the store and the label in turn.
+  const label = await readLabel(folder)
+  const has = async (name: string): Promise<boolean> =>
+    (await unlessMissing(stat(join(folder, name)))) !== undefined
+  if (await has('FORMAT')) throw serverFolderError(folder)
+  const isRestored = await has(appNames.restored)
+  const hasOnlyKey = (await has(appNames.key)) && !(await has(appNames.store))
+  // The store's folder can be the place of a disk that is not mounted, or of a new one.
+  const stored = (await unlessMissing(readdir(join(folder, appNames.store)))) ?? []
+  const hasData = isRestored || stored.some(isContent)
+  const hasRun = label !== undefined || hasData
+  const isJoining = await has(appNames.joining)
+  return {
+    label,
+    isJoining,
+    isRestored,
+    hasData,
+    hasRun,
+    hasOnlyKey,
+    hasKey: await has(appNames.key)
+  }
+}
+
+async function keyOf(
+  settings: FolderSettings,
+  { label, hasKey, hasRun }: Contents
+): Promise<Pick<AppFolder, 'key' | 'authority' | 'isKeyNew'>> {
+  const { folder, startAnew } = settings
+  const [file, joins] = [join(folder, appNames.key), joinsOthers(settings)]
+  const isKeyNew = settings.key === undefined && !hasKey
+  if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
+  if (isKeyNew) {
+    await makePrivateFolder(join(folder, appNames.store))
+    await writeWhole(file, createKey(), unlessThere)
+  }
+  const key = settings.key ?? (await readFile(file, 'utf8'))
+  const authority = checkedAuthority(
+    key,
+    settings.key === undefined ? file : 'DYNAMESH_KEY, or the option key'
+  )
+  const known = [authority, ...settings.earlierAuthorities]
+  if (label !== undefined && !known.includes(label.authority) && !startAnew)
+    throw otherKeyError(folder)
+  return { key, authority, isKeyNew }
+}
+
+/** A crash leaves the whole file or none. */
+async function writeWhole(file: string, text: string, publish: typeof rename): Promise<void> {
+  const draft = `${file}.${randomUUID()}.partial`
+  try {
+    await writeFile(draft, text, { mode: 0o600, flush: true })
+    await publish(draft, file)
+    await syncFolder(dirname(file))
+  } finally {
+    await rm(draft, { force: true })
+  }
+}
+
+/** Two processes that start at once must end up with one key. Some disks have no links. */
+const unlessThere: typeof rename = (draft, file) =>
+  link(draft, file).catch((error: unknown) =>
+    (error as NodeJS.ErrnoException).code === 'EEXIST' ? undefined : rename(draft, file)
+  )
+
+function checkedAuthority(key: string, source: string): string {
+  try {
+    return authorityOf(key)
+  } catch (cause) {
+    throw new StoreError('ERR_OPTIONS', `${source}: ${reasonOf(cause)}`, { cause })
+  }
+}
+
+const serverFolderError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} is the folder of a single peer. Move it to "${appNames.store}" in a new folder, and ` +
+      'give that as the option data, with its key in DYNAMESH_KEY. Nothing was changed.'
+  )
+
+const buildFolderError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} lies in .next, which each "next build" empties. A standalone server changes into ` +
+      'that folder, so give the option data an absolute path outside it.'
+  )
+
+const otherAppError = ({ folder, cluster }: FolderSettings, label: AppLabel): StoreError =>
+  new StoreError(
+    'ERR_STORE_CLUSTER',
+    `${folder} belongs to the cluster ${JSON.stringify(label.cluster)}, and not to ` +
+      `${JSON.stringify(cluster)}. Use that name, or another folder. Nothing was changed.`
+  )
+
+const noStoreError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} has no store, but this app has a key already, so its volume may be lost or not ` +
+      `mounted. Mount it, or run "dynamesh restore BACKUP --data ${folder}". If other servers have ` +
+      `the data, name them in DYNAMESH_MACHINES or DYNAMESH_JOIN. If the app is new, ${anewAdvice}.`
+  )
+
+const halfFilledError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} has not got all data from the other machines yet. Name them in DYNAMESH_MACHINES. ` +
+      'If they are lost, move the folder away, and restore the backup.'
+  )
+
+const restoredMachineError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} has a restored backup. If another machine still has the data, start on an empty ` +
+      'folder instead. If all are lost, start this machine once without DYNAMESH_MACHINES.'
+  )
+
+const noKeyError = (file: string, joins: boolean): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    joins
+      ? 'To join other servers, this app server needs their key. Put it into DYNAMESH_KEY. The first ' +
+          `app server has it in the file "${appNames.key}" of its folder.`
+      : `This app has run before, but ${file} is missing, and DYNAMESH_KEY is not set. Put the key ` +
+          `into one of them. If it is lost for good, ${anewAdvice}: the data stays, and gets a new key.`
+  )
+
+const otherKeyError = (folder: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `${folder} was made with another key than the one that is given now. Check DYNAMESH_KEY. ` +
+      `To replace the key on purpose, ${anewAdvice}: the data stays. Nothing was changed.`
+  )

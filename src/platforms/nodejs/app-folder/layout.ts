@@ -1,0 +1,105 @@
+/** What lies in the folder of an app. The app may keep files of its own there, such as its accounts. */
+import { lstat, readdir, readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+
+/** The first three names are those of the starter of 0.4.0, whose folder so opens as it is. */
+export const appNames = {
+  key: 'key',
+  store: 'server',
+  uploads: 'uploads',
+  label: 'app.json',
+  /** The store's part of a backup that was unpacked here. The next start takes it in. */
+  restored: 'server.backup',
+  /** Lies beside that file if it is of a continuous backup, and says where its streams ended. */
+  origin: 'server.origin',
+  /** An empty file, which is there until a new machine has got all its data from the others. */
+  joining: 'server.joining'
+} as const
+
+/** False for what an empty folder may have, such as that of a new disk. */
+export const isContent = (name: string): boolean => !name.startsWith('.') && name !== 'lost+found'
+
+/** Says whose folder it is. It is written last, at the first start and by a restore. */
+export interface AppLabel {
+  readonly format: 1
+  readonly cluster: string
+  readonly authority: string
+  /**
+   * True once an operator has said that this folder follows other data, or has replaced its key.
+   * Until then, it may have taken the place of a lost volume.
+   */
+  readonly takesAllDevices: boolean
+  /** Is there if a start has made the key in this folder, from 0.6.0 on. */
+  readonly keyMadeAtMs?: number | undefined
+}
+
+/** `undefined` for a folder in which no app has run. */
+export async function readLabel(folder: string): Promise<AppLabel | undefined> {
+  const file = join(folder, appNames.label)
+  const text = await unlessMissing(readFile(file, 'utf8'))
+  return text === undefined ? undefined : labelIn(text, file)
+}
+
+/** Throws `ERR_STORE_VERSION` or `ERR_CONFIG`. */
+export function labelIn(text: string, file: string): AppLabel {
+  const { format, cluster, authority, takesAllDevices, keyMadeAtMs } = fieldsOf(text)
+  if (typeof format === 'number' && format > 1)
+    throw new StoreError(
+      'ERR_STORE_VERSION',
+      `${file} is of a newer dynamesh. Install that version; nothing was changed.`
+    )
+  if (format === 1 && typeof cluster === 'string' && typeof authority === 'string')
+    return {
+      format,
+      cluster,
+      authority,
+      takesAllDevices: takesAllDevices === true,
+      ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs })
+    }
+  throw new StoreError(
+    'ERR_CONFIG',
+    `${file} is damaged, or is no file of dynamesh. Move it away, and the next start writes it again.`
+  )
+}
+
+function fieldsOf(text: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+
+/** The store is saved by its peer. The others belong to the process, a disk, or unfinished work. */
+const leftOut =
+  /^(server|server\.(backup|origin)|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
+
+/** The files that a backup takes. Links are followed, since the uploads may be on another disk. */
+export async function* savedFilesIn(
+  root: string,
+  parent: string,
+  skipped?: string,
+  onLeftOut?: (path: string, why: string) => void
+): AsyncGenerator<string> {
+  const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
+  // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
+  const rank = (name: string): number =>
+    Number(parent + name === appNames.uploads) - Number(name.startsWith('.'))
+  for (const name of names.sort((one, other) => rank(one) - rank(other))) {
+    const path = parent + name
+    const found =
+      path === skipped || leftOut.test(path)
+        ? undefined
+        : await unlessMissing(stat(join(root, path)))
+    if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`, skipped, onLeftOut)
+    else if (found?.isFile() === true) yield path
+    else if (path.endsWith('.partial')) onLeftOut?.(path, 'its name says that it is unfinished')
+    else if (found === undefined && !leftOut.test(path) && (await isLink(join(root, path))))
+      onLeftOut?.(path, 'it is a link that leads nowhere')
+  }
+}
+
+const isLink = async (path: string): Promise<boolean> =>
+  (await unlessMissing(lstat(path)))?.isSymbolicLink() === true

@@ -1,0 +1,316 @@
+/**
+ * Keeps the files of an app's folder in its stream. An upload is sent when it arrives. The app's own
+ * files, and uploads that came another way, are found by looking through the folder.
+ */
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { lstat, realpath, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { streamWaitMs } from '../../../dynamo/core/limits.ts'
+import { atMost } from '../../../store/engine/runtime/wait.ts'
+import { deleted, toJson, type Row } from '../../../store/backup/format.ts'
+import { takeoverShares } from '../../../store/backup/holding.ts'
+import type { BackupStream } from '../../../store/backup/stream.ts'
+import type { StreamFiles } from '../../../store/backup/upkeep.ts'
+import type { BackupSettings } from '../../../store/support/bucket.ts'
+import { Slots } from '../../../store/support/slots.ts'
+import { appNames, savedFilesIn } from '../app-folder/layout.ts'
+import { hiddenName, sealedBucketOf } from './cipher.ts'
+import { FileBytes, keyOfFile, type FileRow } from './file-bytes.ts'
+import { logSuffixes, stillCopies } from './still-copies.ts'
+
+interface Known {
+  readonly row: FileRow
+  /** Of an own file: what changes with each write, and when it was copied. */
+  readonly stamp?: string
+  readonly copiedAtMs?: number
+}
+
+const uploads = `${appNames.uploads}/`
+const arrivals = `${uploads}.arrived/`
+const hourMs = 3_600_000
+/** With the default delay, an own file is looked at once a minute. */
+const delaysPerLook = 40
+/** A larger file waits for further looks, so a busy database does not fill the bucket. */
+const bytesPerLook = 2 ** 20
+const copiesAtOnce = 32
+/** With the default times, the files are listed every five minutes for each page of their listing. */
+const listing = { verificationsPerPage: 5, pageObjects: 1000 } as const
+const isUpload = (name: string): boolean => name.startsWith(uploads)
+
+export class AppFiles implements StreamFiles {
+  readonly #folder: string
+  readonly #settings: BackupSettings
+  readonly #stream: () => BackupStream
+  readonly #known = new Map<string, Known>()
+  /** The last work on each upload, the oldest first. */
+  readonly #sending = new Map<string, { readonly done: Promise<void>; readonly sinceMs: number }>()
+  readonly #transfers = new Slots(8)
+  /** Looks and pruning take turns. */
+  readonly #looks = new Slots(1)
+  readonly #stopped = new AbortController()
+  #bytes: FileBytes | undefined
+  /** When the first upload came that was not sent. */
+  #missedSinceMs = Infinity
+  #misses = 0
+  #skippedListings = 0
+
+  constructor(folder: string, settings: BackupSettings, stream: () => BackupStream) {
+    this.#folder = folder
+    this.#settings = settings
+    this.#stream = stream
+  }
+
+  get unsentSinceMs(): number {
+    const [oldest] = this.#sending.values()
+    return Math.min(this.#missedSinceMs, oldest?.sinceMs ?? Infinity)
+  }
+
+  async all(stream: number): Promise<Iterable<Row>> {
+    const isFirst = this.#bytes === undefined
+    const bytes = this.#bytes ?? new FileBytes(sealedBucketOf(this.#settings), stream)
+    await bytes.list()
+    this.#bytes = bytes
+    if (isFirst) void this.#keepLooking()
+    await this.#looks.run(() => this.#lookAtOwn(false))
+    await this.#looks.run(() => this.#lookAtUploads())
+    return this.#rows()
+  }
+
+  /** It is lazy, so a base has the files of the moment when it is written. */
+  *#rows(): Iterable<Row> {
+    for (const [name, { row }] of this.#known) yield [keyOfFile(name), toJson(row)]
+  }
+
+  get #fileRows(): readonly FileRow[] {
+    return Array.from(this.#known.values(), ({ row }) => row)
+  }
+
+  async prune(oldestMs: number, bucketNowMs: number): Promise<void> {
+    await this.#looks.run(async () => this.#bytes?.prune(this.#fileRows, oldestMs, bucketNowMs))
+  }
+
+  async verify(isDemanded: boolean): Promise<boolean> {
+    const bytes = this.#bytes
+    if (bytes === undefined) return true
+    const pages = Math.ceil(bytes.objects / listing.pageObjects)
+    if (!isDemanded && ++this.#skippedListings < pages * listing.verificationsPerPage) return true
+    const sent = this.#fileRows.filter(row => bytes.has(row))
+    await bytes.list()
+    this.#skippedListings = 0
+    return sent.every(row => bytes.has(row))
+  }
+
+  noticeDamage(object: string): void {
+    this.#bytes?.noticeDamage(object)
+  }
+
+  async changed(paths: readonly string[]): Promise<void> {
+    const sending = paths.map(path => this.#sendUpload(uploads + path).catch(() => undefined))
+    // The device keeps a large file in its cache, and sends it again if a restore lacks it.
+    await atMost(systemClock(), 2 * streamWaitMs, Promise.all(sending))
+  }
+
+  async saved(path: string): Promise<void> {
+    await this.changed([path])
+    await this.#stream().backedUp()
+  }
+
+  /** Sends the app's own files that have changed, whatever their size. Never rejects. */
+  sendChangedOwn(): Promise<void> {
+    return this.#look('files', () => this.#lookAtOwn(true))
+  }
+
+  async catchUp(): Promise<void> {
+    await this.sendChangedOwn()
+    await this.#look('uploads', () => this.#lookAtUploads())
+  }
+
+  /** On a host without a volume, what is not sent now is lost. */
+  async stop(): Promise<void> {
+    const sending = [...this.#sending.values()].map(({ done }) => done)
+    if (this.#missedSinceMs !== Infinity)
+      sending.push(this.#look('uploads', () => this.#lookAtUploads()))
+    const last = Promise.allSettled([...sending, this.sendChangedOwn()])
+    if ((await atMost(systemClock(), 4 * streamWaitMs, last)) === undefined)
+      this.#stream().problems.failed('files', 'It was still being sent when the server stopped.')
+    this.#stopped.abort()
+  }
+
+  get #isAway(): boolean {
+    const { problems } = this.#stream()
+    return problems.has('pieces') || problems.has('holding')
+  }
+
+  async #keepLooking(): Promise<void> {
+    const { delayMs, takeoverMs } = this.#settings
+    const { signal } = this.#stopped
+    const retryMs = takeoverMs * takeoverShares.retry
+    let [ownAtMs, uploadsAtMs, failures] = [performance.now(), performance.now(), 0]
+    while (await pause(retryMs, true, { signal, ref: false }).catch(() => false)) {
+      if (this.#isAway) continue
+      if (performance.now() - ownAtMs >= delaysPerLook * delayMs) {
+        ownAtMs = performance.now()
+        await this.#look('files', () => this.#lookAtOwn(false))
+      }
+      if (this.#missedSinceMs === Infinity) failures = 0
+      const pauseMs = this.#missedSinceMs === Infinity ? hourMs : retryMs * (2 ** failures - 1)
+      if (performance.now() - uploadsAtMs < Math.min(pauseMs, hourMs)) continue
+      await this.#look('uploads', () => this.#lookAtUploads())
+      ;[uploadsAtMs, failures] = [performance.now(), failures + 1]
+    }
+  }
+
+  async #look(work: 'files' | 'uploads', look: () => Promise<void>): Promise<void> {
+    if (this.#bytes === undefined || this.#isAway) return
+    await this.#looks.run(look).catch((error: unknown) => this.#failed(work, error))
+  }
+
+  #failed(work: 'files' | 'uploads', error: unknown): void {
+    if (!this.#stopped.signal.aborted && !this.#isAway) this.#stream().problems.failed(work, error)
+  }
+
+  /** The names that are there, and those that have gone. A lost disk must not pass for deletes. */
+  async #names(ofUploads: boolean): Promise<ReadonlySet<string>> {
+    const names = new Set([...this.#known.keys()].filter(name => isUpload(name) === ofUploads))
+    const root = join(this.#folder, ofUploads ? appNames.uploads : appNames.label)
+    if (names.size > 0 || (await unlessMissing(lstat(root))) !== undefined) await stat(root)
+    const found = ofUploads
+      ? savedFilesIn(this.#folder, uploads)
+      : savedFilesIn(this.#folder, '', appNames.uploads)
+    for await (const name of found) names.add(name)
+    return ofUploads ? names : names.add(appNames.label)
+  }
+
+  async #lookAtUploads(): Promise<void> {
+    const misses = this.#misses
+    // Half of the transfers stay free for the uploads that users wait for.
+    await Slots.each(await this.#names(true), 4, name =>
+      this.#sendUpload(name).catch((error: unknown) => {
+        // One file that cannot be read must not keep all others out.
+        if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
+      })
+    )
+    if (misses !== this.#misses) return
+    this.#missedSinceMs = Infinity
+    this.#stream().problems.succeeded('uploads')
+  }
+
+  #sendUpload(name: string): Promise<void> {
+    const { done: before, sinceMs = performance.now() } = this.#sending.get(name) ?? {}
+    const done: Promise<void> = Promise.allSettled([before])
+      .then(() => this.#sendUploadNow(name))
+      .catch((error: unknown) => {
+        this.#misses++
+        this.#missedSinceMs = Math.min(this.#missedSinceMs, sinceMs)
+        this.#failed('uploads', error)
+        throw error
+      })
+      .finally(() => this.#sending.get(name)?.done === done && this.#sending.delete(name))
+    this.#sending.set(name, { done, sinceMs })
+    return done
+  }
+
+  async #sendUploadNow(name: string): Promise<void> {
+    const [file, bytes, { signal }] = [join(this.#folder, name), this.#bytes, this.#stopped]
+    if (bytes === undefined) return
+    signal.throwIfAborted()
+    // With this mark and without the file, a restored server would tell its device not to send it.
+    if (name.startsWith(arrivals)) await this.#sendUpload(uploads + name.slice(arrivals.length))
+    const found = await unlessMissing(stat(file))
+    if (found === undefined) return this.#set(name, undefined)
+    // An upload never changes, so its path stands for its bytes.
+    const id = `u${hiddenName(this.#settings.secret, `${name} ${found.size}`)}`
+    const row = { id, bytes: found.size, changedAtMs: Math.round(found.mtimeMs) }
+    const send = async (): Promise<true> => {
+      if (this.#isAway && !bytes.has(row)) throw new StoreError('ERR_IO', 'The bucket is away.')
+      return bytes.send(file, row, signal).then(() => true)
+    }
+    const isThere = await unlessMissing(bytes.has(row) ? send() : this.#transfers.run(send))
+    this.#set(name, isThere && { row })
+  }
+
+  async #lookAtOwn(isUrgent: boolean): Promise<void> {
+    const names = await this.#names(false)
+    const changed: (readonly [name: string, stamp: string])[] = []
+    const logs = new Set<string>()
+    // A log is copied together with its database, whose name sorts before it.
+    for (const name of [...names].sort()) {
+      if (logs.has(name)) continue
+      const stamp = await unlessMissing(stampOf(join(this.#folder, name)))
+      if (stamp !== undefined) for (const suffix of logSuffixes) logs.add(name + suffix)
+      if (stamp === undefined) this.#set(name, undefined)
+      else if (this.#isDue(name, stamp, isUrgent)) changed.push([name, stamp])
+    }
+    const failures: string[] = []
+    while (changed.length > 0)
+      failures.push(...(await this.#sendOwn(changed.splice(0, copiesAtOnce))))
+    if (failures.length === 0) this.#stream().problems.succeeded('files')
+    else this.#failed('files', new StoreError('ERR_IO', failures.slice(0, 3).join(' ')))
+  }
+
+  #isDue(name: string, stamp: string, isUrgent: boolean): boolean {
+    const known = this.#known.get(name)
+    const rows = ['', ...logSuffixes].flatMap(suffix => this.#known.get(name + suffix)?.row ?? [])
+    if (known === undefined || rows.some(row => this.#bytes?.has(row) !== true)) return true
+    const bytes = rows.reduce((sum, row) => sum + row.bytes, 0)
+    const restMs = Math.floor(bytes / bytesPerLook) * delaysPerLook * this.#settings.delayMs
+    return (
+      known.stamp !== stamp && (isUrgent || performance.now() - (known.copiedAtMs ?? 0) >= restMs)
+    )
+  }
+
+  /** Returns a sentence for each file that cannot be copied. */
+  async #sendOwn(files: readonly (readonly [string, string])[]): Promise<readonly string[]> {
+    const stamps = new Map(files)
+    const failures: string[] = []
+    for await (const { name, copy, logs, failure } of stillCopies(this.#folder, [
+      ...stamps.keys()
+    ])) {
+      if (failure !== undefined) {
+        failures.push(failure)
+        continue
+      }
+      const row = await this.#sendCopy(copy)
+      const sentLogs = new Map<string, Known>()
+      for (const suffix of logs) sentLogs.set(suffix, { row: await this.#sendCopy(copy + suffix) })
+      // Nothing is awaited between these rows, so no moment has a database with another one's log.
+      this.#set(name, { row, stamp: stamps.get(name) ?? '', copiedAtMs: performance.now() })
+      for (const suffix of logSuffixes) this.#set(name + suffix, sentLogs.get(suffix))
+    }
+    return failures
+  }
+
+  async #sendCopy(copy: string): Promise<FileRow> {
+    const hash = createHash('sha256')
+    for await (const part of createReadStream(copy)) hash.update(part as Buffer)
+    const id = `o${hiddenName(this.#settings.secret, hash.digest('hex'))}`
+    const row = { id, bytes: (await stat(copy)).size, changedAtMs: Date.now() }
+    await this.#bytes?.send(copy, row, this.#stopped.signal)
+    return row
+  }
+
+  #set(name: string, known: Known | undefined): void {
+    const before = this.#known.get(name)?.row
+    if (before?.id !== known?.row.id) {
+      if (before !== undefined) this.#bytes?.release(before)
+      this.#stream().add([keyOfFile(name), known === undefined ? deleted : toJson(known.row)])
+    }
+    if (known === undefined) this.#known.delete(name)
+    else this.#known.set(name, known)
+  }
+}
+
+async function stampOf(link: string): Promise<string> {
+  const file = await realpath(link)
+  const found = [
+    await stat(file),
+    await unlessMissing(stat(`${file}-wal`)),
+    await unlessMissing(stat(`${file}-journal`))
+  ]
+  return found.map(one => [one?.ino, one?.size, one?.mtimeMs].join()).join()
+}

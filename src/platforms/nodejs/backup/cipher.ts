@@ -1,0 +1,55 @@
+/** Deflate, and then AES-256-GCM of Node.js. A random salt gives each message a key of its own. */
+import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto'
+import { promisify } from 'node:util'
+import { deflateRaw, deflateRawSync, inflateRaw, inflateRawSync } from 'node:zlib'
+import { SealedBucket, type Cipher } from '../../../store/backup/sealed-bucket.ts'
+import type { BackupSettings } from '../../../store/support/bucket.ts'
+
+const [saltBytes, tagBytes] = [24, 16]
+/** No key is used twice. */
+const nonce = new Uint8Array(12)
+/** Below this, handing the work to another thread costs more than doing it. */
+const atOnceBytes = 64 * 1024
+const chunkSize = 256 * 1024
+
+export const sealedBucketOf = ({ bucket, secret }: BackupSettings): SealedBucket =>
+  new SealedBucket(bucket, cipherOf(secret))
+
+/** A name for a file's bytes, which tells nobody without the secret what they are. */
+export const hiddenName = (secret: string, text: string): string =>
+  createHmac('sha256', secret).update(`dynamesh stream name ${text}`).digest('hex').slice(0, 32)
+
+function cipherOf(secret: string): Cipher {
+  const keyOf = (salt: Uint8Array): Uint8Array =>
+    new Uint8Array(hkdfSync('sha256', secret, salt, 'dynamesh stream 1', 32))
+  return {
+    seal: async (name, bytes) => {
+      // Photos do not shrink.
+      const level = /^files\/\d+\/u/.test(name) ? 0 : 1
+      const packed =
+        bytes.length < atOnceBytes
+          ? deflateRawSync(bytes, { level })
+          : await promisify(deflateRaw)(bytes, { level, chunkSize })
+      const salt = randomBytes(saltBytes)
+      const cipher = createCipheriv('aes-256-gcm', keyOf(salt), nonce).setAAD(Buffer.from(name))
+      return Buffer.concat([salt, cipher.update(packed), cipher.final(), cipher.getAuthTag()])
+    },
+    open: async (name, sealed) => {
+      if (sealed.length < saltBytes + tagBytes) return undefined
+      const decipher = createDecipheriv('aes-256-gcm', keyOf(sealed.subarray(0, saltBytes)), nonce)
+      decipher.setAAD(Buffer.from(name)).setAuthTag(sealed.subarray(-tagBytes))
+      const packed = decipher.update(sealed.subarray(saltBytes, -tagBytes))
+      try {
+        decipher.final()
+      } catch {
+        return undefined
+      }
+      const bytes =
+        packed.length < atOnceBytes
+          ? inflateRawSync(packed)
+          : await promisify(inflateRaw)(packed, { chunkSize })
+      // The `slice` of a Buffer would not copy.
+      return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+    }
+  }
+}

@@ -1,0 +1,163 @@
+/** The bytes of files in a bucket. Each file is written once, in parts, under a name that its row has. */
+import { open } from 'node:fs/promises'
+import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { fromJson, names, rowKinds, toJson } from '../../../store/backup/format.ts'
+import type { Moment } from '../../../store/backup/moment.ts'
+import { mendFirst } from '../../../store/backup/replay.ts'
+import type { SealedBucket } from '../../../store/backup/sealed-bucket.ts'
+import { textOf, utf8 } from '../../../store/support/text.ts'
+
+/** The value of a file's row. */
+export interface FileRow {
+  /** Begins with `u` for an upload, and with `o` for one of the app's own files. */
+  readonly id: string
+  readonly bytes: number
+  readonly changedAtMs: number
+}
+
+export interface SavedFile extends FileRow {
+  /** Throws `ERR_BACKUP_CORRUPT`. */
+  readonly read: () => AsyncIterable<Uint8Array>
+}
+
+/** It is part of the format. */
+const partBytes = 4 * 2 ** 20
+
+export const keyOfFile = (name: string): string => rowKinds.file + toMapKey(utf8(name))
+
+const partsOf = (stream: number, { id, bytes }: FileRow): readonly string[] =>
+  Array.from(
+    { length: Math.ceil(bytes / partBytes) },
+    (_, at) => `${names.files(stream)}${id}-${at}`
+  )
+
+async function opened(sealed: SealedBucket, name: string): Promise<Uint8Array | undefined> {
+  const bytes = await sealed.bucket.read(name)
+  return bytes && sealed.cipher.open(name, bytes)
+}
+
+/** By their paths in the app's folder. The blocks of the moment must have been read. */
+export function filesOf(sealed: SealedBucket, moment: Moment): ReadonlyMap<string, SavedFile> {
+  const files = new Map<string, SavedFile>()
+  for (const [key, { stream, value }] of moment.files) {
+    const [name = '', row] = [textOf(fromMapKey(key.slice(1))), fromJson(value) as FileRow]
+    async function* read(): AsyncGenerator<Uint8Array> {
+      for (const part of partsOf(stream, row))
+        yield (await opened(sealed, part)) ?? lost(sealed, name, part)
+    }
+    files.set(name, { ...row, read })
+  }
+  return files
+}
+
+function lost({ bucket }: SealedBucket, name: string, part: string): never {
+  throw new StoreError(
+    'ERR_BACKUP_CORRUPT',
+    `The file ${name} (${part}) is damaged or missing in ${bucket.location}. ${mendFirst} If the server still ` +
+      'has its folder, "dynamesh restore --check" beside it makes it send the file again. Otherwise ' +
+      '"dynamesh restore --at now --skip-damaged" restores all else.',
+    { details: { object: part } }
+  )
+}
+
+/** The writing side, for one stream. */
+export class FileBytes {
+  readonly #sealed: SealedBucket
+  readonly #stream: number
+  readonly #unusedName: string
+  readonly #stored = new Set<string>()
+  /** Stored parts that a restore could not read. They are sent again, or pruned. */
+  readonly #unreadable = new Set<string>()
+  #bucketNowMs = 0
+  /** Since when no file has needed each part. */
+  #unused = new Map<string, number>()
+  /** That map as the bucket has it. */
+  #savedUnused: Uint8Array | undefined
+
+  constructor(sealed: SealedBucket, stream: number) {
+    this.#sealed = sealed
+    this.#stream = stream
+    this.#unusedName = `${names.files(stream)}unused`
+  }
+
+  get objects(): number {
+    return this.#stored.size
+  }
+
+  /** Learns what the bucket has. A part that is sent meanwhile may be missing from the listing. */
+  async list(): Promise<void> {
+    const gone = new Set(this.#stored)
+    const objects = await this.#sealed.bucket.list(names.files(this.#stream))
+    for (const { name, isUnreadable } of objects) {
+      gone.delete(name)
+      this.#stored.add(name)
+      if (isUnreadable === true) this.#unreadable.add(name)
+    }
+    for (const name of gone) this.#stored.delete(name)
+    const hasUnused =
+      this.#stored.delete(this.#unusedName) && !this.#unreadable.delete(this.#unusedName)
+    const bytes = hasUnused ? await opened(this.#sealed, this.#unusedName) : undefined
+    if (this.#savedUnused === undefined)
+      this.#unused = new Map(bytes && (fromJson(bytes) as [string, number][]))
+    this.#savedUnused = bytes ?? toJson([])
+  }
+
+  has(row: FileRow): boolean {
+    return partsOf(this.#stream, row).every(part => this.#hasPart(part))
+  }
+
+  noticeDamage(part: string): void {
+    if (this.#stored.has(part)) this.#unreadable.add(part)
+  }
+
+  #hasPart(part: string): boolean {
+    return this.#stored.has(part) && !this.#unreadable.has(part)
+  }
+
+  /** A clock that is behind must not make a part look as if it had been unused for long. */
+  get #nowMs(): number {
+    return Math.max(Date.now(), this.#bucketNowMs)
+  }
+
+  async send(file: string, row: FileRow, signal: AbortSignal): Promise<void> {
+    for (const [at, part] of partsOf(this.#stream, row).entries()) {
+      this.#unused.delete(part)
+      if (this.#hasPart(part)) continue
+      signal.throwIfAborted()
+      await using handle = await open(file)
+      const bytes = Buffer.allocUnsafe(Math.min(partBytes, row.bytes - at * partBytes))
+      const { bytesRead } = await handle.read(bytes, 0, bytes.length, at * partBytes)
+      if (bytesRead < bytes.length) throw new StoreError('ERR_IO', `${file} has become shorter.`)
+      await this.#put(part, bytes)
+      this.#stored.add(part)
+      this.#unreadable.delete(part)
+    }
+  }
+
+  /** The file has been deleted or replaced. */
+  release(row: FileRow): void {
+    for (const part of partsOf(this.#stream, row)) this.#unused.set(part, this.#nowMs)
+  }
+
+  /** Deletes the parts that were unused already at the oldest moment that can be restored. */
+  async prune(rows: Iterable<FileRow>, oldestMs: number, bucketNowMs: number): Promise<void> {
+    this.#bucketNowMs = bucketNowMs
+    const spare = new Set(this.#stored)
+    for (const row of rows) for (const part of partsOf(this.#stream, row)) spare.delete(part)
+    const unused = [...spare].map(part => [part, this.#unused.get(part) ?? this.#nowMs] as const)
+    this.#unused = new Map(unused)
+    const due = unused.filter(([, sinceMs]) => sinceMs < oldestMs).map(([part]) => part)
+    await this.#sealed.bucket.delete(due)
+    for (const part of due)
+      for (const parts of [this.#unused, this.#stored, this.#unreadable]) parts.delete(part)
+    const saved = toJson([...this.#unused])
+    if (this.#savedUnused !== undefined && equalBytes(saved, this.#savedUnused)) return
+    await this.#put(this.#unusedName, saved)
+    this.#savedUnused = saved
+  }
+
+  async #put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#sealed.bucket.replace(name, await this.#sealed.cipher.seal(name, bytes))
+  }
+}

@@ -1,0 +1,232 @@
+/** Brings a moment of the streams into the folder of an app, or into a new server. */
+import { createReadStream, existsSync } from 'node:fs'
+import { link, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
+import { makePrivateFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { counted } from '../../../dynamo/core/text/counted.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { readBackup } from '../../../store/sync/device/backup-reader.ts'
+import { someRows } from '../../../store/engine/disk/storage-state.ts'
+import { runOf } from '../../../store/peer/service/direct-link.ts'
+import { rowKinds } from '../../../store/backup/format.ts'
+import { untilFree } from '../../../store/backup/holding.ts'
+import { Moment } from '../../../store/backup/moment.ts'
+import { readNote, writeNote } from '../../../store/backup/note.ts'
+import { withPatientReads } from '../../../store/backup/patient-reads.ts'
+import { withProgress } from '../../../store/backup/progress.ts'
+import { mustGoOn, timeText, type Reading } from '../../../store/backup/replay.ts'
+import { takeInBlocks } from '../../../store/backup/take-in.ts'
+import type { BackupSettings } from '../../../store/support/bucket.ts'
+import { markRestored } from '../../../store/support/restore-mark.ts'
+import { Slots } from '../../../store/support/slots.ts'
+import { earlierDrafts, fillFolder } from '../app-folder/filling.ts'
+import { appNames } from '../app-folder/layout.ts'
+import { sealedBucketOf } from './cipher.ts'
+import { filesOf, type SavedFile } from './file-bytes.ts'
+import type { BackupStart } from './server-backup.ts'
+import { SpillingRows } from './spilling-rows.ts'
+
+/** A moment that has been found, and whose entries and files are yet to be read. */
+export class Found {
+  readonly cluster: string
+  readonly moment: Moment
+  readonly #reading: Reading
+  #filesDone = 0
+
+  constructor(cluster: string, moment: Moment, reading: Reading) {
+    this.cluster = cluster
+    this.moment = moment
+    this.#reading = reading
+  }
+
+  /** They are known once the moment's blocks have been read. */
+  files(): ReadonlyMap<string, SavedFile> {
+    return filesOf(this.#reading.sealed, this.moment)
+  }
+
+  async eachFile(take: (name: string, file: SavedFile) => Promise<void>): Promise<void> {
+    const { skipsDamage, gap } = this.#reading
+    await Slots.each(this.files(), 8, async ([name, file]) => {
+      mustGoOn(this.#reading)
+      await take(name, file).catch((error: unknown) => {
+        if (!skipsDamage || !isStoreError(error) || error.code !== 'ERR_BACKUP_CORRUPT') throw error
+        gap(`The file ${name} is damaged or missing. It was left out.`)
+      })
+      this.#filesDone++
+    })
+  }
+
+  /** Writes the folder of an app into the empty folder `draft`. */
+  async unpack(draft: string): Promise<void> {
+    const { moment, cluster } = this
+    const whole = { mode: 0o600, flush: true }
+    const store = moment.asBackup(cluster, moment.blocksToRestore())
+    await writeFile(join(draft, appNames.restored), store, whole)
+    await writeFile(
+      join(draft, appNames.origin),
+      JSON.stringify({ origin: moment.origin, ends: moment.ends, mark: moment.mark }),
+      whole
+    )
+    const [parents, lost] = [new Set<string>(), new Set<string>()]
+    const drafts = await earlierDrafts(draft)
+    await this.eachFile(async (name, file) => {
+      const { read, changedAtMs } = file
+      if (name.split(/[/\\]/).includes('..'))
+        throw new StoreError('ERR_BACKUP_CORRUPT', 'The backup has a file outside its folder.')
+      const path = join(draft, name)
+      await makePrivateFolder(dirname(path))
+      parents.add(dirname(path))
+      for (const earlier of name.startsWith(`${appNames.uploads}/`) ? drafts : [])
+        if (await linkIfWhole(join(earlier, name), path, file)) return
+      lost.add(name)
+      await writeFile(path, read(), whole)
+      lost.delete(name)
+      // A sweep of old uploads goes by this time.
+      await utimes(path, changedAtMs / 1000, changedAtMs / 1000)
+    })
+    // Without its mark, a lost upload is sent again by its device.
+    for (const name of lost)
+      for (const path of [name, name.replace(/^uploads\//, '$&.arrived/')])
+        await rm(join(draft, path), { force: true })
+    for (const parent of parents) await syncFolder(parent)
+  }
+
+  /** Logs how far the reading of this moment has come, for as long as `work` lasts. */
+  withProgress(warn: BackupStart['warn'], work: Promise<void>): Promise<void> {
+    const { moment } = this
+    const describe = (): string =>
+      `Restoring from ${this.#reading.sealed.bucket.location}: ${counted(moment.copies, 'record')}, ` +
+      `and ${this.#filesDone} of ${counted(moment.files.size, 'file')}.`
+    return withProgress({ clock: systemClock(), warn }, describe, work)
+  }
+
+  /** For the log. */
+  get summary(): string {
+    const { atMs, copies, files } = this.moment
+    return (
+      `Restored from ${this.#reading.sealed.bucket.location} as of ${timeText(atMs)}: ` +
+      `${counted(copies, 'record')} and ${counted(files.size, 'file')}.`
+    )
+  }
+}
+
+/** An upload never changes, and a restore sets its time only when all its bytes are on the disk. */
+async function linkIfWhole(from: string, to: string, file: SavedFile): Promise<boolean> {
+  try {
+    const { size, mtimeMs } = await stat(from)
+    if (size !== file.bytes || Math.round(mtimeMs) !== file.changedAtMs) return false
+    await link(from, to)
+    return true
+  } catch {
+    // The earlier restore has not come so far, or the disk has no links.
+    return false
+  }
+}
+
+/** `undefined` if there is no backup. */
+export async function findMoment(
+  backup: BackupSettings,
+  wanted: Omit<Reading, 'sealed'> &
+    Pick<BackupStart, 'warn'> & { readonly cluster?: string | undefined }
+): Promise<Found | undefined> {
+  // A wrong setting fails here at once. Only a bucket that has answered is waited for.
+  const direct = sealedBucketOf(backup)
+  const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
+  const sealed = withPatientReads(direct, { ...wanted, clock: systemClock() })
+  const reading = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
+  const moment = cluster === undefined ? undefined : await Moment.read(reading)
+  return moment && new Found(cluster as string, moment, reading)
+}
+
+/** The last moment, once no other server writes. */
+async function lastMoment(start: BackupStart, cluster: string): Promise<Found | undefined> {
+  const { backup, warn } = start
+  const [sealed, clock, { location }] = [sealedBucketOf(backup), systemClock(), backup.bucket]
+  async function find(): Promise<Found | undefined> {
+    const hasLabel = (await sealed.readLabel(cluster)) !== undefined
+    const below = hasLabel ? undefined : await sealed.backupBelow(cluster)
+    if (below !== undefined) throw tooHighError(location, below)
+    await untilFree({ ...start, sealed, clock })
+    return findMoment(backup, { cluster, gap: warn, warn })
+  }
+  const describe = (): string => `This server has no data, and waits for the backup in ${location}.`
+  return withProgress({ clock, warn }, describe, find())
+}
+
+const tooHighError = (location: string, below: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `There is no backup in ${location}, but this app has one in ${location}/${below}. Name that in ` +
+      'DYNAMESH_BACKUP. To begin without data, name an empty place. Nothing was changed.'
+  )
+
+/** For the folder of an app without a store. Does nothing if there is no backup. */
+export async function restoreFolder(
+  start: BackupStart,
+  { folder, cluster }: { readonly folder: string; readonly cluster: string }
+): Promise<void> {
+  const hasLabel = (): boolean => existsSync(join(folder, appNames.label))
+  const hadLabel = hasLabel()
+  const found = await lastMoment(start, cluster)
+  if (found === undefined) return
+  await fillFolder(folder, async draft => {
+    await found.withProgress(start.warn, found.unpack(draft))
+    // A folder with a label has lost only its store, or a restore was cut off in it.
+    if (hadLabel) return
+    if (hasLabel())
+      throw new StoreError(
+        'ERR_STORE_LOCKED',
+        `Another process has restored ${folder} meanwhile. Run one process on a folder.`
+      )
+    for (const name of found.files().keys())
+      if (!/^(key$|uploads\/)/.test(name) && existsSync(join(folder, name)))
+        throw inTheWayError(join(folder, name))
+  })
+  start.warn(`${folder} had no store. ${found.summary}`)
+}
+
+const inTheWayError = (file: string): StoreError =>
+  new StoreError(
+    'ERR_CONFIG',
+    `The backup has a file for ${file}, which is there already. Let the app open its own files ` +
+      'only after "await startServer", delete that file, and start again. Nothing was changed.'
+  )
+
+/** Takes in the store that `unpack` has left. False if it is that of a backup file. */
+export async function takeInUnpacked(
+  peer: Peer,
+  { folder, backup }: { readonly folder: string; readonly backup: BackupSettings | undefined }
+): Promise<boolean> {
+  const text = await unlessMissing(readFile(join(folder, appNames.origin), 'utf8'))
+  const {
+    origin = 'chosen',
+    ends,
+    mark
+  } = JSON.parse(text ?? '{}') as Partial<Pick<Moment, 'origin' | 'ends' | 'mark'>>
+  // A copy that was restored only to be looked at gets no right to the streams.
+  if (backup !== undefined) await writeNote(runOf(peer).storage, { origin, replaces: ends })
+  if (text === undefined) return false
+  await takeInBlocks(peer, readBackup(createReadStream(join(folder, appNames.restored))))
+  await markRestored(peer, mark)
+  return true
+}
+
+/** For a server of `dynamesh start` that has nothing, and knows nobody who has. */
+export async function restoreServer(start: BackupStart, peer: Peer): Promise<void> {
+  const { storage } = runOf(peer)
+  const { isRestoring, noted } = await readNote(storage)
+  const isAlone = peer.members().every(({ self, durable }) => self || !durable)
+  const isNew = noted === undefined && isAlone && (await someRows(storage, prefixes.row)) === 0
+  const found = isRestoring || isNew ? await lastMoment(start, peer.cluster) : undefined
+  if (found === undefined) return
+  await writeNote(storage, { isRestoring: true })
+  const blocks = found.moment.blocks(key => !key.startsWith(rowKinds.file))
+  await found.withProgress(start.warn, takeInBlocks(peer, blocks))
+  await markRestored(peer, found.moment.mark)
+  await writeNote(storage, { origin: found.moment.origin })
+  start.warn(`The folder was empty. ${found.summary}`)
+}

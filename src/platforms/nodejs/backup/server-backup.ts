@@ -1,0 +1,111 @@
+/** The continuous backup of a server under Node.js: its stream, and an app's files. */
+import { hash } from 'node:crypto'
+import { readFile, stat } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
+import type { BackupStatus } from '../../../store/api/backup.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { runOf } from '../../../store/peer/service/direct-link.ts'
+import { readNote, writeNote } from '../../../store/backup/note.ts'
+import { BackupStream } from '../../../store/backup/stream.ts'
+import type { BackupSettings } from '../../../store/support/bucket.ts'
+import { AppFiles } from './app-files.ts'
+import { sealedBucketOf } from './cipher.ts'
+
+export interface BackupStart {
+  readonly backup: BackupSettings
+  /** How long a server that still writes the stream gets to stop. */
+  readonly waitMs: number
+  readonly warn: (message: string) => void
+}
+
+/** What a command on this machine needs to read the backup by itself. */
+export interface BackupAccess extends Pick<BackupSettings, 'filesVariables'> {
+  readonly options: object
+  readonly status: BackupStatus
+  /** The last piece that the server has sent. */
+  readonly sent: { readonly id: number; readonly last: number } | undefined
+}
+
+export interface ServerBackup {
+  readonly uploads: Pick<AppFiles, 'changed' | 'saved'> | undefined
+  status(this: void): BackupStatus
+  metrics(this: void): string
+  /**
+   * First sends what is due, and what the bucket has lost. `damaged` says that a check has failed, and
+   * names the files' objects that it could not read.
+   */
+  access(damaged?: readonly string[]): Promise<BackupAccess>
+  /** Stops the peer too: after the files, which need its folder, and before the last piece. */
+  stop(): Promise<void>
+}
+
+export type BackedUpPeer = Peer & { readonly backup?: ServerBackup | undefined }
+
+/** With `appFolder`, its files are saved too. */
+export async function startBackup(
+  peer: Peer,
+  { backup, waitMs, warn }: BackupStart,
+  appFolder?: string
+): Promise<ServerBackup> {
+  const files = appFolder === undefined ? undefined : new AppFiles(appFolder, backup, () => stream)
+  const stream: BackupStream = new BackupStream(peer, {
+    sealed: sealedBucketOf(backup),
+    clock: systemClock(),
+    times: backup,
+    place: await placeOf(peer.status().storage.location),
+    waitMs,
+    warn,
+    files
+  })
+  await stream.start()
+  return {
+    uploads: files,
+    status: () => stream.status(),
+    metrics: () => stream.metrics(),
+    access: async damaged => {
+      for (const object of damaged ?? []) files?.noticeDamage(object)
+      if (damaged !== undefined) stream.noticeDamage()
+      await files?.catchUp()
+      await stream.verify()
+      return {
+        options: await backup.asOptions(),
+        status: stream.status(),
+        sent: stream.tip,
+        filesVariables: backup.filesVariables
+      }
+    },
+    stop: async () => {
+      // A supervisor may kill the process before a long verification has ended.
+      void files?.sendChangedOwn()
+      await stream.drain()
+      await files?.stop()
+      try {
+        await peer.stop()
+      } finally {
+        await stream.stop()
+        backup.bucket.close?.()
+      }
+    }
+  }
+}
+
+/** For a start without a backup. If the server had one, its next piece tells a restore of this gap. */
+export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): Promise<void> {
+  const { storage } = runOf(peer)
+  const note = await readNote(storage)
+  if (note.noted === undefined || note.hasGap === true) return
+  warn(
+    'This server had a continuous backup, and now runs without it. No moment from now on can be ' +
+      'restored. If that is a mistake, set DYNAMESH_BACKUP again.'
+  )
+  // A full disk must not keep a server from starting.
+  await writeNote(storage, { ...note, hasGap: true }).catch(() => undefined)
+}
+
+/** The lock of this very folder proves that the process before has ended. That of a copy does not. */
+async function placeOf(folder: string): Promise<string> {
+  const machine = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(hostname)
+  const { dev, ino } = await stat(folder)
+  return hash('sha256', [machine, dev, ino].join()).slice(0, 16)
+}

@@ -1,0 +1,105 @@
+/**
+ * Rows by their keys, which move to a temporary file once they are many. An app that has just
+ * imported a million entries has them all in pieces, and must restore itself on a small host.
+ */
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Row } from '../../../store/backup/format.ts'
+import type { RowMap } from '../../../store/backup/replay.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+
+/** What a row takes in a `Map`, beside its key and value. */
+const overheadBytes = 300
+
+export class SpillingRows implements RowMap {
+  #rows: RowMap = new Map()
+  #roomBytes: number
+
+  constructor(memoryBytesMax: number = 16 * 1024 * 1024) {
+    this.#roomBytes = memoryBytesMax
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#rows.get(key)
+  }
+
+  set(key: string, value: Uint8Array): void {
+    this.#roomBytes -= key.length + value.length + overheadBytes
+    try {
+      if (this.#roomBytes < 0) this.#spill()
+      this.#rows.set(key, value)
+    } catch (cause) {
+      throw new StoreError(
+        'ERR_IO',
+        `The changes of the backup do not fit into a temporary file: ${reasonOf(cause)}. ` +
+          'Name a folder with a free gigabyte in TMPDIR.',
+        { cause }
+      )
+    }
+  }
+
+  delete(key: string): void {
+    this.#rows.delete(key)
+  }
+
+  clear(): void {
+    this.#rows.clear()
+    this.#rows = new Map()
+  }
+
+  [Symbol.iterator](): Iterator<Row> {
+    return this.#rows[Symbol.iterator]()
+  }
+
+  #spill(): void {
+    this.#roomBytes = Infinity
+    // Bun and Node.js 22.12 lack SQLite, and go on in memory.
+    const sqlite: typeof import('node:sqlite') | undefined = process.getBuiltinModule('node:sqlite')
+    if (sqlite === undefined) return
+    // A database without a name is private to this process, and is gone even after a crash.
+    const stored = new StoredRows(new sqlite.DatabaseSync(''))
+    for (const [key, value] of this.#rows) stored.set(key, value)
+    this.#rows = stored
+  }
+}
+
+/** A key may have a zero byte, at which SQLite would end a text. */
+const bytesOf = (key: string): Uint8Array => Buffer.from(key, 'latin1')
+
+class StoredRows implements RowMap {
+  readonly #database: DatabaseSync
+  readonly #sql: Readonly<Record<'get' | 'set' | 'delete' | 'all', StatementSync>>
+
+  constructor(database: DatabaseSync) {
+    database.exec('create table changed (key blob primary key, value blob); begin')
+    this.#database = database
+    this.#sql = {
+      get: database.prepare('select value from changed where key = ?'),
+      // Node.js may bind an empty array as null.
+      set: database.prepare("replace into changed values (?, coalesce(?, x''))"),
+      delete: database.prepare('delete from changed where key = ?'),
+      all: database.prepare('select key, value from changed')
+    }
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#sql.get.get(bytesOf(key))?.['value'] as Uint8Array | undefined
+  }
+
+  set(key: string, value: Uint8Array): void {
+    this.#sql.set.run(bytesOf(key), value)
+  }
+
+  delete(key: string): void {
+    this.#sql.delete.run(bytesOf(key))
+  }
+
+  clear(): void {
+    this.#database.close()
+  }
+
+  *[Symbol.iterator](): Iterator<Row> {
+    for (const { key, value } of this.#sql.all.iterate())
+      yield [Buffer.from(key as Uint8Array).toString('latin1'), value as Uint8Array]
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Checks that a peer can serve, with R=1, every key that it has shown before, even while cut off.
+ *
+ * Applies only without disk faults, and within one run: a key shown just before a crash need not be
+ * on disk. A peer whose disk is unmounted begins a new run, although its process goes on.
+ */
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { isDeleted } from '../../dynamo/core/versions/record.ts'
+import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { FaultKind } from '../faults/fault-kinds.ts'
+import type { RunProfile } from './run-profile.ts'
+import { keyText } from '../cluster/trace.ts'
+import type { AskedCall, GetAnswer } from '../cluster/client-call.ts'
+
+/** Faults that can make a running peer lose or distrust its kept copies. */
+const harmful: readonly FaultKind[] = [
+  'disk-error-once',
+  'disk-error-lasting',
+  'disk-full',
+  'bit-flip',
+  'long-absence'
+]
+/** Time after which a peer that is cut off is asked. */
+const askAfterMs = 1500
+
+export class ShownChecks {
+  /** How often a peer was cut off, and did not know a deleted key that it had handed over. */
+  excused = 0
+  readonly #cluster: Cluster
+  readonly #found: (problem: string) => void
+  /** For each peer, the keys that it has shown, and the run in which it did. */
+  readonly #shown = new Map<PeerId, Map<string, object | undefined>>()
+  /** By peer and key, the copies that are tombstones, and whether the peer still has them. */
+  readonly #tombstones = new Map<string, 'held' | 'handed over'>()
+
+  constructor(cluster: Cluster, found: (problem: string) => void) {
+    this.#cluster = cluster
+    this.#found = found
+  }
+
+  /**
+   * A large copy that the replica dropped is unavailable until it is read back from its new owners.
+   */
+  static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
+    return partBytesMax === undefined && !kinds.some(kind => harmful.includes(kind))
+  }
+
+  /** A caller's get ended. */
+  got({ peer, key, quorum, sloppy }: AskedCall, { status }: GetAnswer): void {
+    const { ringPeer: run } = this.#cluster.peer(peer)
+    const shown = this.#shown.get(peer) ?? new Map<string, object | undefined>()
+    this.#shown.set(peer, shown)
+    const isHandedOver = this.#tombstones.get(`${peer} ${key}`) === 'handed over'
+    if (status === 'ok') {
+      shown.set(key, run)
+      if (isHandedOver) this.#tombstones.delete(`${peer} ${key}`)
+    }
+    if (status !== 'quorum' || quorum !== 1 || !sloppy) return
+    if (run === undefined || shown.get(key) !== run) return
+    if (isHandedOver) this.excused += 1
+    else this.#found(`${peer} has shown ${key}, and does not know it any more`)
+  }
+
+  /** A peer reports an event. */
+  reported(peer: PeerId, event: ProtocolEvent): void {
+    if (event.type === 'key-changed' || event.type === 'key-dropped') {
+      const copy = `${peer} ${keyText(event.key)}`
+      if (event.type === 'key-changed' && isDeleted(event.record))
+        this.#tombstones.set(copy, 'held')
+      else if (event.type === 'key-changed') this.#tombstones.delete(copy)
+      else if (this.#tombstones.has(copy)) this.#tombstones.set(copy, 'handed over')
+    }
+    if (event.type !== 'reachability' || !this.#isAlone(peer)) return
+    this.#cluster.time.after(askAfterMs, () => {
+      const keys = this.#isAlone(peer) ? [...(this.#shown.get(peer)?.keys() ?? [])] : []
+      for (const key of keys) this.#cluster.startGet(peer, key, { quorum: 1 }, () => undefined)
+    })
+  }
+
+  #isAlone(peer: PeerId): boolean {
+    const { ringPeer } = this.#cluster.peer(peer)
+    return (
+      ringPeer !== undefined &&
+      ringPeer.view.all().every(({ peerId }) => peerId === peer || !ringPeer.isReachable(peerId))
+    )
+  }
+}

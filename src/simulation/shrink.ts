@@ -1,0 +1,147 @@
+/**
+ * Makes a failing run small: fewer operations, fewer peers, fewer kinds of faults, and then single
+ * faults taken out one by one, for as long as the run still fails. The result is a local minimum.
+ *
+ * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt,
+ * 2002).
+ */
+import type { FaultSelection } from './run/run-profile.ts'
+import { simulate } from './simulate.ts'
+import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
+
+export interface ShrinkOptions {
+  /** Runs to try at most. @default 400 */
+  readonly runsMax?: number
+  /** How a run is made. @default simulate */
+  run?(options: SimulationOptions): Promise<SimulationResult> | SimulationResult
+}
+
+export interface ShrunkRun {
+  /** Options of a small run that fails. */
+  readonly options: SimulationOptions
+  readonly result: SimulationResult
+  /** Runs that were tried. */
+  readonly runs: number
+}
+
+/** Reduces the failing run of `options`, which failed with `result`. */
+export async function shrink(
+  options: SimulationOptions,
+  result: SimulationResult,
+  how: ShrinkOptions = {}
+): Promise<ShrunkRun> {
+  const runs = shrinking(options, result, how)
+  let next = runs.next()
+  while (next.done !== true) next = runs.next(await (how.run?.(next.value) ?? simulate(next.value)))
+  return next.value
+}
+
+/** Yields the options of each run to try, and is given its result. */
+type Trying<Outcome = void> = Generator<SimulationOptions, Outcome, SimulationResult>
+
+/** {@link shrink} for a caller who makes the runs. */
+export function shrinking(
+  options: SimulationOptions,
+  result: SimulationResult,
+  how: ShrinkOptions
+): Trying<ShrunkRun> {
+  return new Shrinker(options, result, how).shrink()
+}
+
+class Shrinker {
+  readonly #runsMax: number
+  #options: SimulationOptions
+  #result: SimulationResult
+  #runs = 0
+
+  constructor(
+    options: SimulationOptions,
+    result: SimulationResult,
+    { runsMax = 400 }: ShrinkOptions
+  ) {
+    this.#options = options
+    this.#result = result
+    this.#runsMax = runsMax
+  }
+
+  *shrink(): Trying<ShrunkRun> {
+    yield* this.#try({ only: this.#result.selection })
+    for (let size = Number.POSITIVE_INFINITY; this.#size() < size && this.#runs < this.#runsMax;) {
+      size = this.#size()
+      yield* this.#fewerOperations()
+      yield* this.#fewerPeers()
+      yield* this.#fewerKinds()
+      yield* this.#fewerFaults()
+    }
+    return { options: this.#options, result: this.#result, runs: this.#runs }
+  }
+
+  /** Peers count most: every one of them makes the trace harder to follow. */
+  #size(): number {
+    return this.#operations() + this.#result.peers * 100 + this.#selection().length * 10
+  }
+
+  #operations(): number {
+    return this.#options.operations ?? this.#result.operations
+  }
+
+  #selection(): FaultSelection {
+    return this.#options.only ?? this.#result.selection
+  }
+
+  *#fewerOperations(): Trying {
+    for (let step = Math.ceil(this.#operations() / 2); step >= 1;) {
+      const operations = this.#operations() - step
+      const isLess = operations >= 0 && (yield* this.#try({ operations, only: this.#selection() }))
+      if (!isLess) step = step === 1 ? 0 : Math.ceil(step / 2)
+    }
+  }
+
+  *#fewerPeers(): Trying {
+    for (let peers = 1; peers < this.#result.peers; peers++)
+      if (yield* this.#try({ peers, only: this.#selection() })) return
+  }
+
+  /** A whole kind at a time. */
+  *#fewerKinds(): Trying {
+    const kindOf = new Map<FaultSelection[number], string>(
+      this.#result.schedule.map(({ number, kind }) => [number, kind])
+    )
+    for (const kind of new Set(this.#selection().map(entry => kindOf.get(entry) ?? entry)))
+      yield* this.#try({
+        only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind)
+      })
+  }
+
+  *#fewerFaults(): Trying {
+    for (
+      let size = Math.ceil(this.#selection().length / 2);
+      size >= 1;
+      size = size === 1 ? 0 : Math.ceil(size / 2)
+    ) {
+      for (let from = 0; from < this.#selection().length;) {
+        const without = this.#selection().toSpliced(from, size)
+        if (!(yield* this.#try({ only: without }))) from += size
+      }
+    }
+  }
+
+  /** Keeps the change if the run still fails with it. */
+  *#try(change: Partial<SimulationOptions>): Trying<boolean> {
+    if (this.#runs >= this.#runsMax) return false
+    this.#runs += 1
+    const options = { ...this.#options, ...change }
+    const result = yield options
+    if (result.ok) return false
+    // Leave out faults that never fired.
+    const only = this.#selectionOf(options, result)
+    this.#options = { ...options, only }
+    this.#result = result
+    return true
+  }
+
+  #selectionOf({ only }: SimulationOptions, result: SimulationResult): FaultSelection {
+    const happened = new Set(result.selection)
+    return only === undefined ? result.selection : only.filter(entry => happened.has(entry))
+  }
+}

@@ -1,0 +1,20 @@
+/** The sleep of one loop, which others can end early. */
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import { within } from '../engine/runtime/wait.ts'
+
+export class Alarm {
+  readonly #clock: Clock
+  #wake: () => void = () => {}
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  async sleep(ms: number): Promise<void> {
+    await within(this.#clock, ms, done => (this.#wake = done))
+  }
+
+  ring(): void {
+    this.#wake()
+  }
+}

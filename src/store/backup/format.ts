@@ -1,0 +1,124 @@
+/** The names and the bytes of a stream's objects. `README.md` explains them. */
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { revocationKey } from '../../dynamo/protocol/access/revocations.ts'
+import { prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { textOf, utf8 } from '../support/text.ts'
+
+export const streamFormat = 1
+
+/** The key of a row, as `toMapKey` gives it, and its value. An empty value deletes the row. */
+export type Row = readonly [key: string, value: Uint8Array]
+export const deleted: Uint8Array = new Uint8Array(0)
+
+/**
+ * How the keys of a stream's rows begin. The peer's own state is not among them, so no restore reuses
+ * an identity or a counter. The rows of files are in no storage.
+ */
+export const rowKinds = {
+  file: '/',
+  revocation: toMapKey(revocationKey()),
+  grave: toMapKey(prefixes.grave),
+  record: toMapKey(prefixes.row),
+  value: toMapKey(prefixes.value)
+} as const
+
+export interface PieceHead {
+  /** The piece has all commits up to this time. */
+  readonly atMs: number
+  /** The id of the peer that holds the stream, and what tells its folder from a copy. */
+  readonly holder: string
+  readonly place: string
+  readonly takeoverMs: number
+  /** The holder's storage has this number in its note, so a storage with a lower one is older. */
+  readonly noted: number
+  /** True once the stream has had a base. */
+  readonly hasBase: boolean
+  /**
+   * - `resumed`: commits before this piece may be in no piece.
+   * - `late`: the same, also after `stopped`, because the server has run without the bucket.
+   * - `replaced`: other data begin here, which do not follow from the earlier pieces.
+   * - `stopped`: the holder has sent all, and has let go.
+   * - `retired`: another stream has all that this one has.
+   */
+  readonly mark?: 'resumed' | 'late' | 'replaced' | 'stopped' | 'retired' | undefined
+}
+
+export interface Piece extends PieceHead {
+  readonly number: number
+  readonly rows: readonly Row[]
+}
+
+/** The pieces in one object. */
+export interface Span {
+  readonly first: number
+  readonly last: number
+}
+
+/** The storage was read after the piece `from` and before the piece `until`, whose time is `atMs`. */
+export interface Base {
+  readonly from: number
+  readonly until: number
+  readonly atMs: number
+  readonly blocks: number
+}
+
+const padded = (number: number): string => String(number).padStart(12, '0')
+
+export const names = {
+  label: 'label',
+  streams: 'streams/',
+  /** Is written only to learn the bucket's time. */
+  clock: 'streams/clock',
+  pieces: (stream: number, { first, last }: Span): string =>
+    `streams/${stream}/pieces-${padded(first)}-${padded(last)}`,
+  /** The blocks of a base from this one on. */
+  blocks: (stream: number, from: number, block: number): string =>
+    `streams/${stream}/blocks-${padded(from)}-${block}`,
+  /** Is written last, and says that a base is whole. */
+  base: (stream: number, { from, until, atMs, blocks }: Base): string =>
+    `streams/${stream}/base-${padded(from)}-${until}-${atMs}-${blocks}`,
+  files: (stream: number): string => `files/${stream}/`
+} as const
+
+export const pieceName = (stream: number, number: number): string =>
+  names.pieces(stream, { first: number, last: number })
+
+/** Each frame follows its length, in 4 bytes. So two lists of frames are joined as they are. */
+export function joinFrames(frames: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(frames.reduce((sum, { length }) => sum + 4 + length, 0))
+  const view = new DataView(bytes.buffer)
+  let at = 0
+  for (const frame of frames) {
+    view.setUint32(at, frame.length)
+    bytes.set(frame, at + 4)
+    at += 4 + frame.length
+  }
+  return bytes
+}
+
+/** A frame that is cut short comes as it is, and then fails its decryption. */
+export function framesIn(bytes: Uint8Array): readonly Uint8Array[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const frames: Uint8Array[] = []
+  for (let at = 0; at + 4 <= bytes.length; at += 4 + view.getUint32(at))
+    frames.push(bytes.subarray(at + 4, at + 4 + view.getUint32(at)))
+  return frames
+}
+
+export const toJson = (value: object): Uint8Array => utf8(JSON.stringify(value))
+export const fromJson = (bytes: Uint8Array): unknown => JSON.parse(textOf(bytes) ?? '')
+
+/** A piece, or a block of a base, whose head is empty. */
+export function encodeRows(head: object, rows: Iterable<Row>): Uint8Array {
+  const frames = [toJson(head)]
+  for (const [key, value] of rows) frames.push(fromMapKey(key), value)
+  return joinFrames(frames)
+}
+
+export function decodeRows(bytes: Uint8Array): { head: unknown; rows: readonly Row[] } {
+  const frames = framesIn(bytes)
+  const rows: Row[] = []
+  for (let at = 1; at < frames.length; at += 2)
+    rows.push([toMapKey(frames[at] as Uint8Array), frames[at + 1] as Uint8Array])
+  return { head: fromJson(frames[0] as Uint8Array), rows }
+}

@@ -1,0 +1,234 @@
+/** All streams of a bucket at one moment, as an ordinary backup and a list of files. */
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import {
+  backupBlockBytes,
+  backupBlockCopiesMax,
+  partBytesMaxDefault
+} from '../../dynamo/core/limits.ts'
+import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
+import { listNameOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { recordBytesGuess } from '../../dynamo/core/versions/record-writing.ts'
+import { missingParts } from '../../dynamo/core/versions/record-parts.ts'
+import { emptyRecord, mergeRecords, type StoredRecord } from '../../dynamo/core/versions/record.ts'
+import { revocationRow } from '../../dynamo/protocol/access/revocations.ts'
+import { decodeRow, keyOfRow } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { positionOf } from '../../dynamo/protocol/partition/routing.ts'
+import { withoutBuried } from '../../dynamo/protocol/replica/buried-writes.ts'
+import { gravesIn } from '../../dynamo/protocol/replica/grave-rows.ts'
+import { valueRowsOf, withStoredValues } from '../../dynamo/protocol/replica/value-rows.ts'
+import type { Grave, Revocation } from '../../dynamo/protocol/wire/messages.ts'
+import type { RestoredBackup } from '../support/restore-mark.ts'
+import { BackupWriter, type BackupBlock, type BackupEntry } from '../sync/device/backup-format.ts'
+import { rowKinds, type Row } from './format.ts'
+import { endsOf, type Listed } from './listing.ts'
+import type { Origin, StreamEnds } from './note.ts'
+import { damage, Replay, timeText, type Reading } from './replay.ts'
+
+/** A restore of an earlier moment takes these rows from the last one, so that it lets nobody back in. */
+const lockOuts = [rowKinds.revocation, `${rowKinds.record}@users:erased:`]
+/**
+ * These come from the last moment alone. A merge with the earlier rows would bring back each login and
+ * passkey whose tombstone has been reaped.
+ */
+const isOfAccounts = (key: string): boolean =>
+  key.startsWith(rowKinds.record) &&
+  listNameOf(key.slice(rowKinds.record.length))?.startsWith(accountsPrefix) === true
+
+export class Moment {
+  /** All commits up to this time are in it. */
+  readonly atMs: number
+  /** The first moment that the bucket has. */
+  readonly oldestMs: number
+  readonly origin: Origin
+  readonly ends: StreamEnds
+  /** The rows of files, by their keys. It is whole, as `copies` is, once the blocks have been read. */
+  readonly files: Map<string, { readonly stream: number; readonly value: Uint8Array }> = new Map()
+  copies = 0
+  readonly #reading: Reading
+  /** The newest first. */
+  readonly #replays: readonly Replay[]
+  /** By position. A server that died last week has values that the others have deleted since. */
+  readonly #graves = new Map<string, StoredRecord>()
+
+  /** `undefined` for a bucket without a stream. Throws `ERR_BACKUP_CORRUPT` and `ERR_NOT_FOUND`. */
+  static async read(reading: Reading): Promise<Moment | undefined> {
+    const streams = await reading.sealed.streams()
+    if (streams.length === 0) return undefined
+    const replays: Replay[] = []
+    for (const stream of streams) {
+      const replay = await replayOf(reading, stream)
+      if (replay !== undefined) replays.push(replay)
+    }
+    if (replays.length === 0) throw tooEarlyError(reading, streams)
+    return new Moment(reading, streams, replays)
+  }
+
+  private constructor(reading: Reading, streams: readonly Listed[], replays: readonly Replay[]) {
+    const timeOf = ({ reached }: Replay): number => reached?.atMs ?? 0
+    this.#reading = reading
+    this.#replays = replays.toSorted((one, other) => timeOf(other) - timeOf(one))
+    this.atMs = Math.max(...replays.map(timeOf))
+    this.oldestMs = oldestMsOf(streams)
+    this.ends = endsOf(streams)
+    this.origin = reading.atMs === undefined ? this.ends : 'chosen'
+  }
+
+  /** For `markRestored`, once the blocks have been read. Devices check their work since that time. */
+  get mark(): RestoredBackup {
+    const times = this.#replays.flatMap(({ reached, gapAtMs }) => [reached?.atMs ?? 0, gapAtMs])
+    const isWhole = this.#replays.every(({ gapAtMs }) => gapAtMs === Infinity)
+    return { backupAtMs: Math.min(...times), isEndOfStream: isWhole && this.origin !== 'chosen' }
+  }
+
+  get servers(): number {
+    return this.#replays.length
+  }
+
+  /** Can be read once. Each server's copy of a key comes, and the reader merges them. */
+  async *blocks(isWanted: (key: string) => boolean = () => true): AsyncGenerator<BackupBlock> {
+    const block = new OpenBlock()
+    for (const replay of this.#replays)
+      for await (const rows of replay.rows())
+        for (const row of rows)
+          for (const full of isWanted(row[0]) ? this.#add(block, replay, row) : []) yield full
+    yield* block.take()
+  }
+
+  /** The same, with who has been erased or revoked since, and with the latest accounts. */
+  async *blocksToRestore(): AsyncGenerator<BackupBlock> {
+    const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#reading
+    const isFromLast = (key: string): boolean =>
+      atMs !== undefined && !takesOldAccounts && isOfAccounts(key)
+    yield* this.blocks(key => !isFromLast(key))
+    if (atMs === undefined) return
+    let isWhole = true
+    const gap = (): void => void (isWhole = false)
+    const last = await Moment.read({ sealed, newRowMap, skipsDamage: true, gap })
+    yield* (
+      last?.blocks(key => isFromLast(key) || lockOuts.some(start => key.startsWith(start))) ?? []
+    )
+    if (isWhole) return
+    this.#reading.gap(
+      'The later moments have a gap. Erase again whom you have erased since. Logins and passwords that were ended since may work again.'
+    )
+    // The gap must not cost anybody her account.
+    yield* (await Moment.read({ ...this.#reading, gap }))?.blocks(isFromLast) ?? []
+  }
+
+  /** The bytes of a backup file. */
+  async *asBackup(cluster: string, blocks: AsyncIterable<BackupBlock>): AsyncGenerator<Uint8Array> {
+    const writer = new BackupWriter()
+    // The pieces have no cluster time, so only the wall clock tells this backup's age.
+    yield writer.head({ cluster, wallMs: this.atMs, clusterMs: this.atMs, copies: 0 })
+    for await (const { entries, ...others } of blocks) yield writer.block(entries, others)
+    yield writer.block([])
+  }
+
+  /** Yields the blocks that the row has filled. */
+  *#add(block: OpenBlock, replay: Replay, [name, value]: Row): Iterable<BackupBlock> {
+    if (name.startsWith(rowKinds.record)) {
+      this.copies++
+      const key = keyOfRow(fromMapKey(name))
+      for (const entry of entriesOf(replay, key, this.#unburied(key, decodeRow(value).record))) {
+        block.entries.push(entry)
+        yield* block.grownBy(recordBytesGuess(entry.record))
+      }
+    } else if (name.startsWith(rowKinds.file)) {
+      if (!this.files.has(name))
+        this.files.set(name, { stream: replay.id, value: new Uint8Array(value) })
+    } else {
+      if (name.startsWith(rowKinds.grave)) block.graves.push(...this.#gravesIn([name, value]))
+      else block.revocations.push(...[revocationRow.decode(value) ?? []].flat())
+      yield* block.grownBy(value.length)
+    }
+  }
+
+  #gravesIn([name, value]: Row): readonly Grave[] {
+    const graves = gravesIn([{ key: fromMapKey(name), value }])
+    for (const { place, record } of this.servers > 1 ? graves : []) {
+      const position = toMapKey(place)
+      this.#graves.set(position, mergeRecords(this.#graves.get(position) ?? emptyRecord, record))
+    }
+    return graves
+  }
+
+  #unburied(key: Uint8Array, record: StoredRecord): StoredRecord {
+    const grave = this.#graves.size > 0 && this.#graves.get(toMapKey(positionOf(key)))
+    const rest = grave ? withoutBuried(record, [grave]) : record
+    return rest.siblings.length === 0 ? emptyRecord : rest
+  }
+}
+
+class OpenBlock {
+  readonly entries: BackupEntry[] = []
+  readonly revocations: Revocation[] = []
+  readonly graves: Grave[] = []
+  #bytes = 0
+
+  get #count(): number {
+    return this.entries.length + this.revocations.length + this.graves.length
+  }
+
+  grownBy(bytes: number): readonly BackupBlock[] {
+    this.#bytes += bytes
+    return this.#count < backupBlockCopiesMax && this.#bytes < backupBlockBytes ? [] : this.take()
+  }
+
+  take(): readonly BackupBlock[] {
+    if (this.#count === 0) return []
+    this.#bytes = 0
+    const [entries, graves] = [this.entries.splice(0), this.graves.splice(0)]
+    return [{ entries, graves, revocations: this.revocations.splice(0) }]
+  }
+}
+
+function entriesOf(replay: Replay, key: Uint8Array, stored: StoredRecord): readonly BackupEntry[] {
+  const values = valueRowsOf(key, stored).map(name => replay.valueAt(toMapKey(name)))
+  const whole = values.length === 0 ? stored : withStoredValues(stored, values)
+  return missingParts(whole, emptyRecord, partBytesMaxDefault, Infinity).map(
+    ({ record }, index) => ({ key, record, kind: 'replica', isContinued: index > 0 })
+  )
+}
+
+/** `undefined` for a stream that had not begun at that moment, or had been retired. */
+async function replayOf(reading: Reading, stream: Listed): Promise<Replay | undefined> {
+  const { sealed, atMs = Infinity, gap } = reading
+  const head = await sealed.lastHead(stream)
+  if (head?.mark === 'retired' && head.atMs <= atMs) return undefined
+  // After a start with a clock that was behind, a later base has an earlier time.
+  const bases =
+    atMs === Infinity ? stream.bases : stream.bases.toSorted((one, other) => one.atMs - other.atMs)
+  const base = bases.findLast(one => one.atMs <= atMs)
+  if (base !== undefined) {
+    const replay = new Replay(reading, stream, base)
+    await replay.readPieces()
+    return replay
+  }
+  if (stream.bases.length > 0) {
+    if (stream.spans[0]?.first !== 1) throw tooEarlyError(reading, [stream])
+  } else if (head?.hasBase === false)
+    gap(`The server ${head.holder} has never sent all its data, so its stream was left out.`)
+  else damage(reading, `The base of streams/${stream.id}`)
+  return undefined
+}
+
+/** A stream that was pruned bounds the moments, and one that began later does not. */
+function oldestMsOf(streams: readonly Listed[]): number {
+  const startsOf = (some: readonly Listed[]): number[] =>
+    some.flatMap(({ bases }) => bases[0]?.atMs ?? [])
+  const pruned = streams.filter(({ spans }) => spans[0]?.first !== 1)
+  return Math.max(Math.min(...startsOf(streams)), ...startsOf(pruned))
+}
+
+function tooEarlyError({ sealed }: Reading, streams: readonly Listed[]): StoreError {
+  const { location } = sealed.bucket
+  const firstMs = oldestMsOf(streams)
+  return new StoreError(
+    'ERR_NOT_FOUND',
+    firstMs === Infinity
+      ? `The backup in ${location} has no whole copy of the data. If its server runs, wait for it. ` +
+          'Otherwise restore a file, or name an empty place in DYNAMESH_BACKUP to begin without data.'
+      : `The backup in ${location} goes back to ${timeText(firstMs)}. Name that time or a later one.`
+  )
+}

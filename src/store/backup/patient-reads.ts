@@ -1,0 +1,64 @@
+/** Keeps a restore of thousands of objects from starting over because one of them has failed. */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { Bucket } from '../support/bucket.ts'
+import { isTransient } from '../support/bucket-calls.ts'
+import { reasonOf } from '../support/text.ts'
+import { pause } from '../engine/runtime/wait.ts'
+import { names } from './format.ts'
+import { SealedBucket } from './sealed-bucket.ts'
+
+export interface Patience {
+  readonly clock: Clock
+  readonly warn: (message: string) => void
+  readonly signal?: AbortSignal | undefined
+}
+
+const outageMsMax = 600_000
+/** Providers throttle by prefix, so the label may be readable meanwhile. */
+const throttledMsMax = 120_000
+const retryMs = 2000
+const failuresMax = 3
+
+const isThrottled = (error: unknown): boolean =>
+  isStoreError(error) && [429, 503].includes(Number(error.details['status']))
+
+/**
+ * A failed read is followed by a read of the label. If that fails too, the bucket is away, and the
+ * restore waits. If only the object keeps failing, it counts as missing, so the restore names it
+ * and `--skip-damaged` leaves it out.
+ */
+export function withPatientReads(
+  { bucket, cipher }: SealedBucket,
+  { clock, warn, signal }: Patience
+): SealedBucket {
+  let isAway = false
+  async function isAnswering(): Promise<boolean> {
+    try {
+      await bucket.read(names.label)
+      isAway = false
+    } catch (error) {
+      if (!isAway) warn(`The restore waits for up to ten minutes. ${reasonOf(error)}`)
+      isAway = true
+    }
+    return !isAway
+  }
+  const read: Bucket['read'] = async name => {
+    const startMs = clock.monotonicMs()
+    for (let failures = 0; failures < failuresMax;) {
+      if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Interrupted.')
+      try {
+        return await bucket.read(name)
+      } catch (error) {
+        const waitedMs = clock.monotonicMs() - startMs
+        const mayPass = isThrottled(error) && waitedMs < throttledMsMax
+        failures = (await isAnswering()) && !mayPass ? failures + 1 : 0
+        if (failures === failuresMax) warn(`${name} is unreadable. ${reasonOf(error)}`)
+        else if (waitedMs > outageMsMax) throw error
+        else if (failures === 0 || isTransient(error)) await pause(clock, retryMs)
+      }
+    }
+    return undefined
+  }
+  return new SealedBucket({ ...bucket, read }, cipher)
+}

@@ -1,0 +1,184 @@
+/** A bucket together with its secret: reads and writes the objects of streams. */
+import { concatBytes, equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Bucket } from '../support/bucket.ts'
+import { isTransient } from '../support/bucket-calls.ts'
+import { textOf, utf8 } from '../support/text.ts'
+import {
+  decodeRows,
+  deleted,
+  encodeRows,
+  framesIn,
+  joinFrames,
+  names,
+  pieceName,
+  streamFormat,
+  type Piece,
+  type PieceHead,
+  type Row,
+  type Span
+} from './format.ts'
+import { streamsIn, type Listed } from './listing.ts'
+
+/** Compresses and encrypts. Bytes open only under the name with which they were sealed. */
+export interface Cipher {
+  seal(name: string, bytes: Uint8Array): Promise<Uint8Array>
+  /** `undefined` for damaged bytes, and for those of another secret. */
+  open(name: string, sealed: Uint8Array): Promise<Uint8Array | undefined>
+}
+
+const firstLine = `dynamesh stream ${streamFormat}\n`
+/** Bounds the search for a backup below the place that was named. */
+const foldersMax = 100
+
+export class SealedBucket {
+  readonly bucket: Bucket
+  readonly cipher: Cipher
+  /** True for a bucket whose `create` overwrites. `ensureLabel` finds that out. */
+  ignoresConditions = false
+
+  constructor(bucket: Bucket, cipher: Cipher) {
+    this.bucket = bucket
+    this.cipher = cipher
+  }
+
+  /**
+   * The cluster whose backup this is, if there is one.
+   *
+   * @throws `ERR_CONFIG` for another secret, `ERR_STORE_CLUSTER`, `ERR_STORE_VERSION`
+   */
+  async readLabel(expected?: string): Promise<string | undefined> {
+    const { location } = this.bucket
+    const label = await this.bucket.read(names.label)
+    if (label === undefined && (await this.#opensPieces()) !== false) return undefined
+    if (
+      Number(/^dynamesh stream (\d+)/.exec(toMapKey(label?.subarray(0, 32) ?? deleted))?.[1]) >
+      streamFormat
+    )
+      throw new StoreError(
+        'ERR_STORE_VERSION',
+        `The backup in ${location} is of a newer dynamesh. Install that version.`
+      )
+    const opened = label && (await this.cipher.open(names.label, label.subarray(firstLine.length)))
+    // Only the label is damaged.
+    if (opened === undefined && (await this.#opensPieces()) === true) return expected
+    if (opened === undefined)
+      throw new StoreError(
+        'ERR_CONFIG',
+        `The backup in ${location} was made with another secret. Check DYNAMESH_BACKUP_SECRET. ` +
+          'To change the secret, name an empty place in DYNAMESH_BACKUP, on a server that has the data.'
+      )
+    const cluster = textOf(opened)
+    if (expected === undefined || cluster === expected) return cluster
+    throw new StoreError(
+      'ERR_STORE_CLUSTER',
+      `The backup in ${location} is of the cluster ${JSON.stringify(cluster)}, and not of ` +
+        `${JSON.stringify(expected)}. Give each app its own place in DYNAMESH_BACKUP.`
+    )
+  }
+
+  /** Whether the secret fits the streams, if there are any. */
+  async #opensPieces(): Promise<boolean | undefined> {
+    const stream = (await this.streams()).findLast(({ spans }) => spans.length > 0)
+    return (
+      stream && (await this.lastHead({ ...stream, spans: stream.spans.slice(-3) })) !== undefined
+    )
+  }
+
+  /** A folder below this place that has a backup of this cluster under this secret. */
+  async backupBelow(cluster: string): Promise<string | undefined> {
+    const folders = ['']
+    for (const folder of folders) {
+      try {
+        const label = folder === '' ? undefined : await this.bucket.read(folder + names.label)
+        const opened =
+          label && (await this.cipher.open(names.label, label.subarray(firstLine.length)))
+        if (opened !== undefined && textOf(opened) === cluster) return folder.slice(0, -1)
+        const room = foldersMax - folders.length
+        if (room > 0) folders.push(...((await this.bucket.folders?.(folder)) ?? []).slice(0, room))
+      } catch (error) {
+        // A folder of somebody else, such as lost+found, may be closed to this user.
+        if (isTransient(error)) throw error
+      }
+    }
+    return undefined
+  }
+
+  /** Creates the label if there is none. Creating it once more tests the bucket's conditions. */
+  async ensureLabel(cluster: string): Promise<void> {
+    if ((await this.readLabel(cluster)) === undefined && !(await this.createLabel(cluster)))
+      await this.readLabel(cluster)
+    this.ignoresConditions = await this.createLabel(cluster)
+  }
+
+  /** Resolves to false if there is a label already. */
+  async createLabel(cluster: string): Promise<boolean> {
+    const sealed = await this.cipher.seal(names.label, utf8(cluster))
+    return this.bucket.create(names.label, concatBytes(utf8(firstLine), sealed))
+  }
+
+  async streams(): Promise<readonly Listed[]> {
+    return streamsIn(await this.bucket.list(names.streams))
+  }
+
+  /** One frame of an object. */
+  async sealRows(name: string, head: object, rows: Iterable<Row>): Promise<Uint8Array> {
+    return joinFrames([await this.cipher.seal(name, encodeRows(head, rows))])
+  }
+
+  /** False if another process has written this piece. An earlier attempt may have lost its answer. */
+  async createPiece(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
+    if (this.ignoresConditions) return this.#createBetweenReads(stream, number, bytes)
+    const name = pieceName(stream, number)
+    if (await this.bucket.create(name, bytes)) return true
+    const stored = await this.bucket.read(name)
+    if (stored !== undefined) return equalBytes(stored, bytes)
+    throw new StoreError(
+      'ERR_IO',
+      `${this.bucket.location} refuses to create ${name}, which it does not have. Check that the ` +
+        'bucket, and any proxy before it, handles If-None-Match.'
+    )
+  }
+
+  /**
+   * A machine can be frozen between the first read and its write. It then overwrites the first of
+   * the two empty pieces with which its successor has fenced it, and finds the second.
+   */
+  async #createBetweenReads(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
+    const name = pieceName(stream, number)
+    const stored = await this.bucket.read(name)
+    if (stored === undefined) await this.bucket.replace(name, bytes)
+    else if (!equalBytes(stored, bytes)) return false
+    return (await this.bucket.read(pieceName(stream, number + 1))) === undefined
+  }
+
+  /** The pieces of an object from the number `first` on. A missing or damaged piece is `undefined`. */
+  async *pieces(stream: number, span: Span, first: number): AsyncGenerator<Piece | undefined> {
+    const frames = await this.frames(names.pieces(stream, span))
+    for (let number = first; number <= span.last; number++) {
+      const opened = await this.openRows(pieceName(stream, number), frames[number - span.first])
+      yield opened && { ...(opened.head as PieceHead), number, rows: opened.rows }
+    }
+  }
+
+  async frames(name: string): Promise<readonly Uint8Array[]> {
+    const bytes = await this.bucket.read(name)
+    return bytes === undefined ? [] : framesIn(bytes)
+  }
+
+  async openRows(
+    name: string,
+    frame: Uint8Array | undefined
+  ): Promise<ReturnType<typeof decodeRows> | undefined> {
+    const bytes = frame && (await this.cipher.open(name, frame))
+    return bytes && decodeRows(bytes)
+  }
+
+  /** The head of the last piece that can be read. */
+  async lastHead({ id, spans }: Listed): Promise<PieceHead | undefined> {
+    for (const span of spans.toSorted((one, other) => other.last - one.last))
+      for await (const piece of this.pieces(id, span, span.last))
+        if (piece !== undefined) return piece
+    return undefined
+  }
+}

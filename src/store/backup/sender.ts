@@ -1,0 +1,184 @@
+/** Collects the rows of commits, and sends them as numbered pieces, one at a time. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { streamObjectBytes, streamUnsentBytesMax } from '../../dynamo/core/limits.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { StreamTimes } from '../support/bucket.ts'
+import { Alarm } from './alarm.ts'
+import { pieceName, type PieceHead, type Row } from './format.ts'
+import { takeoverShares, timeAfter, type Tip } from './holding.ts'
+import type { SealedBucket } from './sealed-bucket.ts'
+
+export interface SenderParts {
+  readonly sealed: SealedBucket
+  readonly clock: Clock
+  readonly times: StreamTimes
+  /** `rowBytes` is about what the piece's rows take in memory. */
+  readonly sent: (tip: Tip, piece: Uint8Array, rowBytes: number) => void
+  readonly failed: (error: unknown) => void
+  /** A piece has been under way for `overdueMs`. */
+  readonly overdue: () => void
+  readonly takenOver: () => void
+  /** Notes in the storage that it has the rows of this piece. Never rejects. */
+  readonly note: (piece: number) => Promise<unknown>
+  readonly dropped: (sinceMs: number) => void
+}
+
+/** What a row costs in memory beside its bytes. */
+const rowOverheadBytes = 256
+/** A quiet time saves up so many requests, with which waiters get their pieces at once. */
+const burstMax = 20
+/** A stop has a few seconds for the last piece, and then abandons the sender. */
+const retryAtStopMs = 250
+export const overdueMs = 10_000
+
+class Unsent {
+  readonly rows = new Map<string, Uint8Array>()
+  /** Resolves to `undefined` if the sender has ended without it. */
+  readonly sent = Promise.withResolvers<Tip | undefined>()
+  bytes = 0
+  sinceMs = Infinity
+  isAwaited = false
+  mark: PieceHead['mark']
+}
+
+export class Sender {
+  /** The last piece that the bucket has. */
+  tip: Tip
+  /** What the next heads say. */
+  readonly facts: { noted: number; hasBase: boolean }
+  readonly ended: Promise<void>
+  readonly #parts: SenderParts
+  readonly #alarm: Alarm
+  #next = new Unsent()
+  #sending: Unsent | undefined
+  #sentAtMs: number
+  /** Before this time, another request would be more than one a second on average. */
+  #allowedAtMs = -Infinity
+  #state: 'running' | 'stopping' | 'ended' = 'running'
+
+  constructor(parts: SenderParts, tip: Tip) {
+    this.#parts = parts
+    this.tip = tip
+    this.facts = { noted: tip.head.noted, hasBase: tip.head.hasBase }
+    this.#alarm = new Alarm(parts.clock)
+    this.#sentAtMs = parts.clock.monotonicMs()
+    this.ended = this.#run().finally(() => this.abandon())
+  }
+
+  /** When the oldest row came that the bucket lacks. */
+  get unsentSinceMs(): number {
+    return Math.min(this.#next.sinceMs, this.#sending?.sinceMs ?? Infinity)
+  }
+
+  /** The rows of one commit, which so end up in one piece. */
+  add(rows: readonly Row[]): void {
+    if (rows.length === 0 || this.#state === 'ended') return
+    const next = this.#next
+    if (next.bytes > streamUnsentBytesMax) {
+      next.rows.clear()
+      next.bytes = 0
+      next.mark = 'resumed'
+      this.#parts.dropped(next.sinceMs)
+    }
+    for (const [key, value] of rows) {
+      next.bytes += value.length - (next.rows.get(key)?.length ?? -key.length - rowOverheadBytes)
+      next.rows.set(key, value)
+    }
+    if (next.bytes > streamObjectBytes) void this.#hurry()
+    if (next.sinceMs !== Infinity) return
+    next.sinceMs = this.#parts.clock.monotonicMs()
+    this.#wake()
+  }
+
+  /** Resolves when the rows so far are sent, or the sender has ended. `undefined` if they are sent. */
+  flush(): Promise<unknown> | undefined {
+    if (this.#next.rows.size > 0) return this.#hurry()
+    return this.#sending?.rows.size === 0 ? undefined : this.#sending?.sent.promise
+  }
+
+  /** Sends a piece that ends after this call, also without rows. */
+  async cut(): Promise<Tip> {
+    const tip = await this.#hurry()
+    if (tip === undefined) throw new StoreError('ERR_CLOSED', 'The backup has stopped.')
+    return tip
+  }
+
+  /** Sends the rest, and lets go of the stream. */
+  stop(): void {
+    if (this.#state === 'running') this.#state = 'stopping'
+    this.#alarm.ring()
+  }
+
+  abandon(): void {
+    this.#state = 'ended'
+    for (const unsent of [this.#sending, this.#next]) unsent?.sent.resolve(undefined)
+    this.#alarm.ring()
+  }
+
+  #hurry(): Promise<Tip | undefined> {
+    this.#next.isAwaited = true
+    this.#wake()
+    return this.#next.sent.promise
+  }
+
+  /** The pause between two attempts is not cut short. */
+  #wake(): void {
+    if (this.#sending === undefined) this.#alarm.ring()
+  }
+
+  async #run(): Promise<void> {
+    while (this.#state !== 'ended' && this.tip.head.mark !== 'stopped') {
+      const leftMs = this.#state === 'running' ? this.#dueMs() - this.#parts.clock.monotonicMs() : 0
+      if (leftMs > 0) await this.#alarm.sleep(leftMs)
+      else if (!(await this.#send())) return this.#parts.takenOver()
+    }
+  }
+
+  #dueMs(): number {
+    const { delayMs, takeoverMs } = this.#parts.times
+    const { isAwaited, sinceMs } = this.#next
+    const heartbeatMs = this.#sentAtMs + takeoverMs * takeoverShares.heartbeat
+    const wantedMs = isAwaited ? -Infinity : sinceMs + delayMs
+    return Math.min(heartbeatMs, Math.max(wantedMs, this.#allowedAtMs))
+  }
+
+  /** False if another process has written this piece. */
+  async #send(): Promise<boolean> {
+    const { sealed, clock, times } = this.#parts
+    const unsent = (this.#sending = this.#next)
+    this.#next = new Unsent()
+    this.#sentAtMs = clock.monotonicMs()
+    const everyMs = Math.min(1000, (times.delayMs * 2) / 3)
+    this.#allowedAtMs = Math.max(this.#allowedAtMs, this.#sentAtMs - burstMax * everyMs) + everyMs
+    const { id, last, head: before } = this.tip
+    const mark = unsent.mark ?? (this.#state === 'stopping' ? 'stopped' : undefined)
+    const atMs = timeAfter(before.atMs, clock)
+    // A copy of the folder that lacks these rows must not pass for the folder itself.
+    if (unsent.rows.size > 0) await this.#parts.note(last + 1)
+    const head = { ...before, ...this.facts, atMs, mark }
+    const name = pieceName(id, last + 1)
+    let piece: Uint8Array | undefined
+    void unsent.sent.promise.then(clock.schedule(overdueMs, this.#parts.overdue))
+    while (this.#state !== 'ended') {
+      try {
+        piece ??= await sealed.sealRows(name, head, unsent.rows)
+        if (!(await sealed.createPiece(id, last + 1, piece))) return false
+        this.tip = { id, last: last + 1, head }
+        this.#sending = undefined
+        this.#parts.sent(this.tip, piece, unsent.bytes)
+        unsent.sent.resolve(this.tip)
+        break
+      } catch (error) {
+        await this.#afterFailure(error)
+      }
+    }
+    return true
+  }
+
+  async #afterFailure(error: unknown): Promise<void> {
+    if (this.#state === 'ended') return
+    this.#parts.failed(error)
+    const retryMs = this.#parts.times.takeoverMs * takeoverShares.retry
+    await this.#alarm.sleep(this.#state === 'running' ? retryMs : retryAtStopMs)
+  }
+}

@@ -1,0 +1,102 @@
+/** Takes a stream's rows from a storage: those of each commit for the pieces, and all for a base. */
+import { concatBytes, fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { backupBlockBytes, streamObjectBytes } from '../../dynamo/core/limits.ts'
+import type { Storage, StorageOperation } from '../../dynamo/ports/storage.ts'
+import { decodeRow, keyOfRow } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { valueRowsOf } from '../../dynamo/protocol/replica/value-rows.ts'
+import { intactPages, intactValues } from '../engine/disk/intact-rows.ts'
+import { deleted, names, rowKinds, type Row } from './format.ts'
+import type { SealedBucket } from './sealed-bucket.ts'
+
+const kinds = Object.values(rowKinds)
+const firstBytes = new Set(kinds.map(kind => kind.charCodeAt(0)))
+
+/**
+ * Tells of each commit before its writer learns of it. The storage is wrapped in place, so a peer
+ * without a backup pays nothing. Returns the function that ends this.
+ */
+export function watchCommits(storage: Storage, tell: (rows: readonly Row[]) => void): () => void {
+  const write = storage.write.bind(storage)
+  storage.write = batch => write(batch).then(() => tell(rowsOf(batch)))
+  return () => void (storage.write = write)
+}
+
+/** The values are copied, since the writer may use their memory again. */
+function rowsOf(batch: readonly StorageOperation[]): readonly Row[] {
+  const rows: Row[] = []
+  for (const operation of batch) {
+    if (!firstBytes.has(operation.key[0] ?? 0)) continue
+    const key = toMapKey(operation.key)
+    if (kinds.some(kind => key.startsWith(kind)))
+      rows.push([key, operation.type === 'put' ? new Uint8Array(operation.value) : deleted])
+  }
+  return rows
+}
+
+/** A record follows its large values, so that a reader holds only those of one record. */
+export async function* allRows(
+  storage: Storage,
+  files: Iterable<Row>,
+  damaged: (key: Uint8Array) => void
+): AsyncGenerator<Row> {
+  yield* files
+  for (const kind of [rowKinds.revocation, rowKinds.grave, rowKinds.record])
+    for await (const page of intactPages(storage, { prefix: fromMapKey(kind) }, damaged))
+      for (const { key, value } of page) {
+        const large =
+          kind === rowKinds.record ? valueRowsOf(keyOfRow(key), decodeRow(value).record) : []
+        if (large.length > 0) yield* rowsAt(storage, large, damaged)
+        yield [toMapKey(key), new Uint8Array(value)]
+      }
+}
+
+/** A value that has gone meanwhile was superseded, and a piece has its successor. */
+async function* rowsAt(
+  storage: Storage,
+  keys: readonly Uint8Array[],
+  damaged: (key: Uint8Array) => void
+): AsyncGenerator<Row> {
+  for (const key of keys) {
+    const [value] = await intactValues(storage, [key], damaged)
+    if (value !== undefined) yield [toMapKey(key), value]
+  }
+}
+
+export interface SentBlocks {
+  readonly blocks: number
+  readonly objects: readonly string[]
+  readonly rowBytes: number
+}
+
+/** Sends the rows of the base that begins after the piece `from`. */
+export async function sendBlocks(
+  sealed: SealedBucket,
+  { stream, from }: { readonly stream: number; readonly from: number },
+  rows: AsyncIterable<Row>,
+  signal: AbortSignal
+): Promise<SentBlocks> {
+  const [block, frames, objects]: [Row[], Uint8Array[], string[]] = [[], [], []]
+  let [blocks, rowBytes, sealedAtBytes] = [0, 0, 0]
+  const endBlock = async (isLast: boolean): Promise<void> => {
+    signal.throwIfAborted()
+    sealedAtBytes = rowBytes
+    frames.push(await sealed.sealRows(names.blocks(stream, from, blocks++), {}, block.splice(0)))
+    if (!isLast && frames.reduce((sum, { length }) => sum + length, 0) < streamObjectBytes) return
+    const name = names.blocks(stream, from, blocks - frames.length)
+    await sealed.bucket.replace(name, concatBytes(...frames.splice(0)))
+    objects.push(name)
+  }
+  try {
+    for await (const row of rows) {
+      block.push(row)
+      rowBytes += row[0].length + row[1].length
+      if (rowBytes - sealedAtBytes >= backupBlockBytes) await endBlock(false)
+    }
+    await endBlock(true)
+  } catch (error) {
+    // Nothing is pruned until a base succeeds, so repeated attempts would fill the bucket.
+    if (!signal.aborted) await sealed.bucket.delete(objects).catch(() => undefined)
+    throw error
+  }
+  return { blocks, objects, rowBytes }
+}

@@ -1,0 +1,19 @@
+/** Fills a new server with a moment of the streams. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../api/peer.ts'
+import type { BackupBlock } from '../sync/device/backup-format.ts'
+import { restoreGraves, restoreRevocations } from '../engine/driver/backed-up-state.ts'
+import { mergeAll } from '../engine/driver/foreign-copies.ts'
+import { isMemberRun } from '../engine/driver/run.ts'
+import { runOf } from '../peer/service/direct-link.ts'
+
+/** Unlike an import, it pauses no actions and waits for no owner, since the server is alone. */
+export async function takeInBlocks(peer: Peer, blocks: AsyncIterable<BackupBlock>): Promise<void> {
+  const run = runOf(peer)
+  if (!isMemberRun(run)) throw new StoreError('ERR_USAGE', 'Only a server can be restored.')
+  for await (const { entries, revocations, graves } of blocks) {
+    await restoreRevocations(run, revocations, undefined)
+    await restoreGraves(run, graves, undefined)
+    await mergeAll(run, entries, undefined)
+  }
+}

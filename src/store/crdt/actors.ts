@@ -1,0 +1,221 @@
+/**
+ * An *actor* is the author of edits of a counter, a set or a map. A counter stores one count for
+ * each actor, and an actor's next edit replaces its count. So an actor may continue only from its
+ * own last edit. If it counted 5, then read a value that still has its 3 and added 1, it would
+ * store 4.
+ *
+ * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
+ * actor lives in memory, and ends with its page or process. It also ends in two more cases, and the
+ * next edit begins a new actor:
+ *
+ * - The value read lacks its last edit, as after a stale read, a refused write or a delete.
+ * - Something that it wrote has been removed with a map's key. A concurrent edit may bring that key
+ *   back with the actor's old count, which a later count of the same actor would replace.
+ *
+ * An actor's name says on which device it began, and when. That lets a device retire its old actors
+ * (`retirement.ts`).
+ */
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import {
+  deviceActorsBesideRefusedMax,
+  deviceActorsMax,
+  editedEntriesMax
+} from '../../dynamo/core/limits.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import type { Random } from '../../dynamo/ports/random.ts'
+import type { Dotted } from '../api/data-types.ts'
+import { utf8 } from '../support/text.ts'
+
+export interface EditDot {
+  readonly actor: string
+  readonly counter: number
+}
+
+/** The circumstances of one write. */
+export interface Writer {
+  /** How the names of this device's actors begin. */
+  readonly device: string
+  /** How many actors of this device the value must keep apart (`retirement.ts`). */
+  readonly actorsMax: number
+  readonly wallMs: number
+  /** A put states the whole value. An update states only what it changes. */
+  readonly isPut: boolean
+  /** The name of the request, if the caller has given an id. */
+  readonly request: string | undefined
+  /**
+   * The dot for an edit of a value that has `seen` these actors. `traceOf` tells how much of an
+   * actor's work is in the value's maps (`removals.ts`).
+   */
+  nextDot(seen: ReadonlyMap<string, number>, traceOf: (actor: string) => number): EditDot
+  /** Says which trace the actor must find at its next edit, if it is to continue. */
+  expectTrace(trace: number): void
+  /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
+  hasSucceeded(dot: EditDot): boolean
+  /** Says that the call of this edit has succeeded. */
+  noteSuccess(): void
+}
+
+/** What the edit of a store needs of its writer. */
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
+
+/** An actor after one of its edits. */
+interface ActorState extends EditDot {
+  readonly atMs: number
+  readonly trace: number
+}
+
+export interface Origin {
+  readonly device: string
+  /** Later than that of every actor of the device that its first edit had seen. */
+  readonly beganMs: number
+}
+
+/**
+ * An actor ends long before it can be retired. It also ends after a pause, because a page that has
+ * slept may not know of newer actors.
+ */
+const usable = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+
+/** The device, a full stop, the time in base 36, and four random characters. */
+const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
+
+interface ActingPeer {
+  readonly peerId: string
+  /**
+   * True while a write waits that no value of this device contains, and that may be sent again at
+   * any time.
+   */
+  readonly hasRefused: boolean
+}
+
+/** The actors of one page or process. */
+export class Actors {
+  readonly #peer: ActingPeer
+  readonly #random: Random
+  readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
+  readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
+
+  constructor(peer: ActingPeer, random: Random) {
+    this.#peer = peer
+    this.#random = random
+  }
+
+  /** The writer for one edit of the entry with this key. */
+  writer(
+    key: string | readonly string[],
+    wallMs: number,
+    isPut: boolean,
+    request?: string
+  ): Writer {
+    const entry = JSON.stringify(key)
+    const nowMs = Math.floor(wallMs)
+    const device = deviceOf(this.#peer.peerId)
+    /** Where the actor of this edit stood before it. */
+    let from: ActorState | undefined
+    const nextDot: Writer['nextDot'] = (seen, traceOf) => {
+      const mayContinue = (state: ActorState | undefined, known = seen): state is ActorState =>
+        state !== undefined &&
+        isStillUsable(state, known, nowMs) &&
+        traceOf(state.actor) === state.trace
+      // An edit is made again when the value has changed under it. It keeps its dot, if that is
+      // still its actor's next. So it counts once, even if both of its forms were stored.
+      if (from === undefined || !mayContinue(from, new Map([[from.actor, 0], ...seen]))) {
+        const last = this.#lastStates.get(entry)
+        const beganMs = Math.max(
+          nowMs,
+          (startTimesOf(device, seen)[0] ?? 0) + 1,
+          (seen.get(device) ?? 0) + 1
+        )
+        from = mayContinue(last)
+          ? last
+          : {
+              actor: `${device}.${beganMs.toString(36)}${toBase64Url(this.#random.bytes(3))}`,
+              counter: 0,
+              atMs: nowMs,
+              trace: 0
+            }
+      }
+      return { actor: from.actor, counter: from.counter + 1 }
+    }
+    const expectTrace = (trace: number): void => {
+      if (from !== undefined)
+        this.#lastStates.set(entry, {
+          actor: from.actor,
+          counter: from.counter + 1,
+          atMs: nowMs,
+          trace
+        })
+    }
+    const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
+      this.#succeeded.get(actor + counter) === true
+    const noteSuccess = (): void => {
+      if (from !== undefined) this.#succeeded.set(from.actor + (from.counter + 1), true)
+    }
+    const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
+    return {
+      device,
+      actorsMax,
+      wallMs: nowMs,
+      isPut,
+      request,
+      nextDot,
+      expectTrace,
+      hasSucceeded,
+      noteSuccess
+    }
+  }
+}
+
+/** Each edit asks, and most processes are one device. */
+let lastDevice: { readonly peerId: string; readonly name: string } | undefined
+
+/** How the names of a device's actors begin. */
+export function deviceOf(peerId: string): string {
+  if (lastDevice?.peerId !== peerId)
+    lastDevice = { peerId, name: toBase64Url(sha256(utf8(peerId))).slice(0, 6) }
+  return lastDevice.name
+}
+
+function isStillUsable(
+  { actor, counter, atMs }: ActorState,
+  seen: ReadonlyMap<string, number>,
+  nowMs: number
+): boolean {
+  const origin = originOf(actor)
+  if (
+    origin === undefined ||
+    seen.get(actor) !== counter ||
+    Math.abs(nowMs - atMs) >= usable.pauseMs
+  )
+    return false
+  const rank = startTimesOf(origin.device, seen).indexOf(origin.beganMs)
+  return rank >= 0 && rank < usable.newestActors
+}
+
+/** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
+export function originOf(actor: string): Origin | undefined {
+  const [, device, time] = actorName.exec(actor) ?? []
+  return device === undefined || time === undefined
+    ? undefined
+    : { device, beganMs: Number.parseInt(time, 36) }
+}
+
+/** When the actors of a device began that are not retired, the newest first. */
+export function startTimesOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
+  const retiredMs = seen.get(device) ?? 0
+  return [...seen.keys()]
+    .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))
+    .filter(beganMs => beganMs > retiredMs)
+    .sort((a, b) => b - a)
+}
+
+/** True if `seen` has the actor's device, with a time at which the actor had begun. */
+export function isRetired(actor: string, seen: ReadonlyMap<string, number>): boolean {
+  const origin = originOf(actor)
+  return origin !== undefined && origin.beganMs <= (seen.get(origin.device) ?? 0)
+}
+
+export function hasSeen(seen: ReadonlyMap<string, number>, [actor, counter]: Dotted): boolean {
+  return counter <= (seen.get(actor) ?? 0) || isRetired(actor, seen)
+}

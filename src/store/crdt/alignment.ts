@@ -1,0 +1,100 @@
+/**
+ * Makes the original of an upgraded entry (`originals.ts`) agree with the entry's maps.
+ *
+ * An upgrade converts a counter by adding to its old counts: it turns 3 kg into 3,000 g by adding
+ * 2,997. That is right only if the original has exactly the old counts that the value has.
+ *
+ * In a map, the merge of the originals may have other counts, because it knows nothing of edits
+ * after the upgrade. Such an edit can save a key that the old app has removed, and a removal can
+ * take away one of two concurrent edits. So in maps the original is made to follow the value.
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { isRetired } from './actors.ts'
+import {
+  actorsIn,
+  childOf,
+  emptyNode,
+  isEntry,
+  leafOf,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+import { lastCounts } from './merge.ts'
+import { removedAtVersion } from './removals.ts'
+import { upgradersOf } from './upgrades.ts'
+
+/**
+ * The `merged` originals, changed so that the entries of their maps have the old counts that
+ * `store` has.
+ */
+export function aligned(
+  store: DotStore,
+  merged: DotStore,
+  originals: readonly DotStore[]
+): DotStore {
+  const upgraders = upgradersOf(store)
+
+  const counts = (
+    current: DotNode,
+    original: DotNode,
+    siblingNodes: readonly DotNode[]
+  ): DotNode => {
+    const asInValue = (count: Dotted): readonly Dotted[] => {
+      const [actor, counter] = count
+      if (upgraders.has(actor)) return original.values.includes(count) ? [count] : []
+      // The sum of retired actors has the name of their device, with which their own names begin.
+      const same = current.values.find(
+        ([each]) => each === actor || (isRetired(actor, store.seen) && actor.startsWith(each))
+      )
+      return same === undefined ? [] : [same[1] < counter ? same : count]
+    }
+    return leafOf(
+      ...lastCounts([...siblingNodes, original].flatMap(({ values }) => values)).flatMap(asInValue)
+    )
+  }
+
+  const below = (
+    current: DotNode,
+    node: DotNode,
+    siblingNodes: readonly DotNode[],
+    isAligned: boolean
+  ): DotNode => {
+    const next = (name: string): DotNode => {
+      const [child, original, others] = [
+        childOf(current, name),
+        childOf(node, name),
+        siblingNodes.map(side => childOf(side, name))
+      ]
+      if (isAligned && name === '#') return counts(child, original, others)
+      if (isAligned && name === '=')
+        return leafOf(
+          ...original.values.filter(value => child.values.some(each => each[2] >= value[2]))
+        )
+      if (!isEntry(name)) return below(child, original, others, isAligned)
+      if (child === emptyNode) return original
+      // Any other key may be one that the upgrade has renamed, so that the value lacks what the
+      // original must keep.
+      const isUpgraded = [...actorsIn(child)].some(actor => upgraders.has(actor))
+      const entry =
+        original === emptyNode && isUpgraded
+          ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? original)
+          : original
+      return below(
+        child,
+        entry,
+        others,
+        isAligned || isUpgraded || removedAtVersion(current, name) === store.version
+      )
+    }
+    return withChildren(
+      node,
+      [...new Set([...current.children.keys(), ...node.children.keys()])].map(name => [
+        name,
+        next(name)
+      ])
+    )
+  }
+
+  const roots = originals.map(({ root }) => root)
+  return { ...merged, root: below(store.root, merged.root, roots, false) }
+}

@@ -1,0 +1,277 @@
+/**
+ * Makes an edit that is repeated under its request id count once. Say that a worker adds 1, gets a
+ * timeout, and repeats the request at owners that have not seen the first *attempt*. Both attempts
+ * are stored, under two dots, and a plain merge would show 2.
+ *
+ * So a value has a note on each of its latest attempts: the request, the dot, and what it added to
+ * each counter. An edit that finds its request there does nothing. Where a counter has several
+ * attempts of one request, the one whose note has the lowest name counts, and each of the others
+ * gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so
+ * every merge agrees. A note that is pushed out by later ones leaves a fingerprint of its request,
+ * if the caller had named that (`fingerprints.ts`).
+ *
+ * A caller may learn the request id only from the error of its first attempt. That attempt is made
+ * before it has an id, so its note has no request in its name, and readers put in that of the
+ * sibling. The note is dropped when the call has succeeded.
+ */
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
+import {
+  attemptNotesBytesMax,
+  namedAttemptsMax,
+  unnamedAttemptsMax
+} from '../../dynamo/core/limits.ts'
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { utf8 } from '../support/text.ts'
+import type { EditDot, EditWriter } from './actors.ts'
+import {
+  byTime,
+  childOf,
+  compare,
+  emptyNode,
+  leafOf,
+  list,
+  parsed,
+  string,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+import { hasFingerprint, withFingerprints } from './fingerprints.ts'
+import { withoutSummed } from './retirement.ts'
+import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
+
+/**
+ * What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is
+ * the actor and all its additions.
+ */
+type StoredAddition = readonly [amount: number, ...path: string[]]
+
+/** What one attempt added to one counter. */
+interface AttemptAddition extends EditDot {
+  readonly amount: number
+  readonly path: readonly string[]
+}
+
+/**
+ * The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had
+ * named the request.
+ */
+const requestEnd = 25
+
+/** True if the store has an attempt of the request with this name. */
+export function hasAttempt({ root }: DotStore, request: string): boolean {
+  return notesOf(root).some(note => requestOf(note) === request) || hasFingerprint(root, request)
+}
+
+/**
+ * Puts the request of a sibling into the note that still lacks it. The request is empty for a tab's
+ * own edit, which has none yet.
+ */
+export function writtenBy(request: string, store: DotStore): DotStore {
+  const notes = notesOf(store.root)
+  if (request === '' || !notes.some(lacksRequest)) return store
+  // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a
+  // request.
+  if (hasAttempt(store, request))
+    return withNotes(
+      store,
+      notes.filter(note => !lacksRequest(note))
+    )
+  return withNotes(
+    store,
+    notes.map((note): Dotted =>
+      lacksRequest(note) ? [`@${request}`, note[1], note[2], note[3]] : note
+    )
+  )
+}
+
+/**
+ * The store that the edit with this dot has made of `before`, with a note on that edit, and without
+ * the oldest notes.
+ */
+export function withAttempt(
+  before: DotStore,
+  after: DotStore,
+  dot: EditDot,
+  { request, wallMs, hasSucceeded }: EditWriter
+): DotStore {
+  const additions = additionsOf(dot.actor, before.root, after.root, [])
+  const hasCallersId = (note: Dotted): boolean => note[0].length > requestEnd
+  const notes = notesOf(before.root).filter(
+    note =>
+      hasCallersId(note) ||
+      !(lacksRequest(note) || hasSucceeded({ actor: actorOfAttempt(note), counter: note[1] }))
+  )
+  // A put is made on top of its own draft, and finds its request there. Both are one attempt.
+  if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
+    const timeMs = Math.min(
+      Math.max(wallMs, ...notes.map(note => note[2] + 1)),
+      Number.MAX_SAFE_INTEGER
+    )
+    const name = request === undefined ? '@' : `@${request} ${dot.actor}`
+    notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
+  }
+  if (notes.length <= 1)
+    return withNotes({ ...after, root: withFingerprints(after.root, new Map()) }, notes)
+  // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
+  const repeated = new Set(duplicatesBy(notes, requestOf).flatMap(([, attempts]) => attempts))
+  const single = notes.filter(note => !repeated.has(note))
+  const remaining = [
+    ...newest([...repeated], 2 * namedAttemptsMax),
+    ...newest(single.filter(hasCallersId), namedAttemptsMax),
+    ...newest(
+      single.filter(note => !hasCallersId(note)),
+      unnamedAttemptsMax
+    )
+  ]
+  const dropped = new Map(notes.filter(hasCallersId).map(note => [requestOf(note), note[2]]))
+  for (const note of remaining.filter(hasCallersId)) dropped.delete(requestOf(note))
+  return withNotes({ ...after, root: withFingerprints(after.root, dropped) }, remaining)
+}
+
+/** The store in which no counter counts a request more than once. */
+export function withRepeatsUndone(store: DotStore): DotStore {
+  const inOrder = notesOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
+  const root = duplicatesBy(inOrder, requestOf).reduce(
+    (node, [, notes]) => undoneBelow(node, notes.flatMap(additionsInNote), 0),
+    store.root
+  )
+  return root === store.root ? store : { ...store, root }
+}
+
+/**
+ * Adds the counts that undo repeats to the counters below `node`. They go into the merged entry of
+ * a map, and into none of its snapshots. If a removal later takes one attempt away, the undoing
+ * count goes too, and the other attempt counts.
+ */
+function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth: number): DotNode {
+  const changed = duplicatesBy(additions, ({ path }) => path[depth] ?? '#').flatMap(
+    ([name, below]) => {
+      const child = childOf(node, name)
+      const next =
+        name === '#'
+          ? undoneIn(child, below)
+          : child === emptyNode
+            ? child
+            : undoneBelow(child, below, depth + 1)
+      if (next === child) return []
+      return [
+        [
+          name,
+          child.children.has('?') ? withSnapshots(withoutSnapshots(next), snapshotsOf(child)) : next
+        ] as const
+      ]
+    }
+  )
+  return changed.length === 0 ? node : withChildren(node, changed)
+}
+
+function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotNode {
+  const { values } = counter
+  const isCounted = (addition: AttemptAddition): boolean =>
+    values.some(([actor, last]) => actor === addition.actor && last >= addition.counter)
+  // The sum of retired actors has the name of their device, with which their own names begin.
+  const isSummed = (count: Dotted): boolean =>
+    !withoutSummed([...values.filter(([actor]) => count[0].startsWith(actor)), count]).includes(
+      count
+    )
+  const missing = additions
+    .filter(addition => isCounted(addition) || isSummed(undoing(addition)))
+    .slice(1)
+    .map(undoing)
+    .filter(count => !isSummed(count) && !values.some(([actor]) => actor === count[0]))
+  return missing.length === 0 ? counter : leafOf(...values, ...missing)
+}
+
+/**
+ * The count that undoes an addition. Its actor has the start time of the addition's actor, so the
+ * two are retired together. Its counter is 0: a page of commit 817c4ac then rather drops it than
+ * keeps it without the addition, and the next newer page makes it again.
+ */
+function undoing({ actor, counter, amount }: AttemptAddition): Dotted {
+  // Three bytes take the place of the actor's random ones, and differ for each of its edits.
+  const word = crc32(utf8(actor)) + counter
+  return [
+    actor.slice(0, -4) + toBase64Url(Uint8Array.of(word >> 16, word >> 8, word)),
+    0,
+    0,
+    JSON.stringify(-amount)
+  ]
+}
+
+function additionsOf(
+  actor: string,
+  before: DotNode,
+  after: DotNode,
+  path: readonly string[]
+): readonly StoredAddition[] {
+  const countIn = ({ values }: DotNode): number =>
+    Number(values.find(value => value[0] === actor)?.[3] ?? 0)
+  return [...after.children].flatMap(([name, child]): readonly StoredAddition[] => {
+    const old = childOf(before, name)
+    if (child === old) return []
+    if (name !== '#') return additionsOf(actor, old, child, [...path, name])
+    return countIn(child) === countIn(old) ? [] : [[countIn(child) - countIn(old), ...path]]
+  })
+}
+
+function additionsInNote(note: Dotted): readonly AttemptAddition[] {
+  const [actor, additions] = list(parsed(note[3]), 2)
+  return list(additions).map(addition => {
+    const [amount, ...path] = list(addition)
+    return {
+      actor: string(actor),
+      counter: note[1],
+      amount: Number(amount),
+      path: path.map(string)
+    }
+  })
+}
+
+/** The items that share their key with others, in their order. */
+function duplicatesBy<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string
+): readonly (readonly [string, readonly Item[]])[] {
+  const groups = new Map<string, Item[]>()
+  for (const item of items)
+    if (groups.get(keyOf(item))?.push(item) === undefined) groups.set(keyOf(item), [item])
+  return [...groups].filter(([, group]) => group.length > 1)
+}
+
+/** The latest notes that fit into the room. The very latest stays in any case. */
+function newest(notes: readonly Dotted[], countMax: number): readonly Dotted[] {
+  let room = attemptNotesBytesMax
+  return notes
+    .toSorted((a, b) => byTime(b, a))
+    .slice(0, countMax)
+    .filter((note, index) => {
+      const bytes = JSON.stringify(note).length
+      if (bytes > room) return index === 0
+      room -= bytes
+      return true
+    })
+}
+
+function notesOf(root: DotNode): readonly Dotted[] {
+  return childOf(root, '@').values
+}
+
+function withNotes(store: DotStore, notes: readonly Dotted[]): DotStore {
+  return notes.length + notesOf(store.root).length === 0
+    ? store
+    : { ...store, root: withChildren(store.root, [['@', leafOf(...notes)]]) }
+}
+
+/** True for the note of the write that has stored this value, while it lacks its request. */
+function lacksRequest([name]: Dotted): boolean {
+  return name === '@'
+}
+
+function requestOf([name]: Dotted): string {
+  return name.slice(1, requestEnd)
+}
+
+export function actorOfAttempt(note: Dotted): string {
+  return string(list(parsed(note[3]), 2)[0])
+}

@@ -1,0 +1,154 @@
+/**
+ * What a stored value has beside the value that its type reads. A reader passes over a field that
+ * it does not know, shows the fallback for a number in a text, and sees no times and no dots. A
+ * check of a write must look at all of these.
+ */
+import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
+import type { Misfit } from '../api/write-effect.ts'
+import { hasSeen, originOf } from './actors.ts'
+import {
+  childOf,
+  emptyNode,
+  hasDot,
+  isSameJson,
+  latest,
+  list,
+  parsed,
+  plainOf,
+  string,
+  type DotStore
+} from './dot-store.ts'
+import { upgradersOf } from './upgrades.ts'
+
+/** The merged value before and after a write of this device. */
+export interface Audited {
+  readonly before: DotStore
+  readonly after: DotStore
+  readonly device: string
+  /** True if the collection has an `upgrade`, which any writer may apply. */
+  readonly mayUpgrade: boolean
+}
+
+const isNote = (name: string): boolean => /^[-?!%^<@~]/.test(name)
+const fieldsOfTypes = new WeakMap<DataType<unknown>, ReadonlyMap<string, string>>()
+
+/** The fields of a record by the names of their nodes. Any other type has none. */
+function fieldsOf(type: DataType<unknown>): ReadonlyMap<string, string> {
+  const fields =
+    fieldsOfTypes.get(type) ??
+    new Map(
+      Object.keys(type.fallbackOf === undefined ? {} : (type.read(emptyNode) as object)).map(
+        field => [`.${type.typeOf?.(field)?.storedName ?? field}`, field]
+      )
+    )
+  fieldsOfTypes.set(type, fields)
+  return fields
+}
+
+/** The misfits of `node` that `before` does not have in the same way. */
+export function misfitsIn(
+  type: DataType<unknown>,
+  node: DotNode,
+  before: DotNode = emptyNode,
+  path: readonly string[] = []
+): readonly Misfit[] {
+  const misfits: Misfit[] = []
+  for (const [name, child] of node.children) {
+    const key = fieldsOf(type).get(name) ?? name.slice(1)
+    const isInner = type.fallbackOf === undefined ? name[0] === '/' : fieldsOf(type).has(name)
+    const inner = isInner ? type.typeOf?.(key) : undefined
+    const earlier = childOf(before, name)
+    if (inner !== undefined) misfits.push(...misfitsIn(inner, child, earlier, [...path, key]))
+    else if (!isNote(name)) {
+      const fits = leafFits(type, node, name)
+      if (fits !== true && !isSameJson(contentOf(child), contentOf(earlier)))
+        misfits.push({
+          isUnknown: fits === undefined,
+          path: name[0] === '.' ? [...path, key] : path
+        })
+    }
+  }
+  return misfits
+}
+
+/** `undefined` if the type has no child of this name. */
+function leafFits(type: DataType<unknown>, node: DotNode, name: string): boolean | undefined {
+  if (type.typeOf !== undefined) return undefined
+  const { values } = childOf(node, name)
+  if (!type.needsDots)
+    return name === '=' ? isSameJson(type.read(node), parsed(latest(values)?.[3] ?? '')) : undefined
+  if (typeof type.read(emptyNode) === 'number')
+    return name === '#'
+      ? [type.read(node), ...values.map(count => Number(count[3]))].every(Number.isSafeInteger)
+      : undefined
+  return name[0] === '+' ? ['string', 'number'].includes(typeof parsed(name.slice(1))) : undefined
+}
+
+/** An edit of a map's entry gives the registers in it new dots, also those that it does not know. */
+function contentOf(node: DotNode): unknown {
+  const children = [...node.children].map(([name, child]) => [name, contentOf(child)])
+  return [node.values.map(value => value[3]).sort(), children]
+}
+
+/**
+ * The fields of a record that `after` states anew, even if their values are the same. Suppose that
+ * Ben restates an address which Ada has just changed offline. His later time would undo her change.
+ */
+export function statedFields(
+  type: DataType<unknown>,
+  { before, after, device, mayUpgrade }: Audited
+): readonly string[] {
+  const upgraders = mayUpgrade ? upgradersOf(after) : new Map()
+  const isStated = (node: DotNode, earlier: DotNode, name: string): boolean => {
+    const isNew = (value: Dotted): boolean => {
+      const isUpgrade = upgraders.has(value[0])
+      // Each upgrade dates a register a millisecond later.
+      if (name === '=')
+        return value[2] > (latest(earlier.values)?.[2] ?? 0) + (isUpgrade ? after.version : 0)
+      if (isUpgrade || hasDot(earlier, value)) return false
+      // A device adds up its own old counts in any counter, and an upgrade that loses gives back
+      // what it had replaced. Elsewhere an old dot in a new place would outlast a removal.
+      const mayBeOld = name === '#' || upgraders.size > 0
+      return !mayBeOld || (value[0] !== device && !hasSeen(before.seen, value))
+    }
+    return (
+      node.values.some(isNew) ||
+      [...node.children].some(
+        ([below, child]) => !isNote(below) && isStated(child, childOf(earlier, below), below)
+      )
+    )
+  }
+  return [...after.root.children].flatMap(([name, child]) =>
+    !isNote(name) && isStated(child, childOf(before.root, name), name)
+      ? (fieldsOf(type).get(name) ?? name.slice(1))
+      : []
+  )
+}
+
+/**
+ * True if `after` speaks of edits of other devices that `before` lacks. A merge would take their
+ * real edits for removed, or for repeats.
+ */
+export function speaksForOthers({ before, after, device, mayUpgrade }: Audited): boolean {
+  const isForeign = (actor: string, counter: number): boolean => {
+    const origin = originOf(actor)
+    // An upgrade makes one edit, under a name without a device.
+    if (origin === undefined && counter <= 1) return false
+    return (origin?.device ?? actor) !== device && !hasSeen(before.seen, [actor, counter, 0, ''])
+  }
+  const known = upgradersOf(before)
+  const isFalseUpgrader = (actor: string): boolean =>
+    !known.has(actor) && (!mayUpgrade || actor === '' || originOf(actor) !== undefined)
+  return (
+    [...after.seen].some(([actor, counter]) => isForeign(actor, counter)) ||
+    childOf(after.root, '@').values.some(([, counter, , json]) =>
+      isForeign(string(list(parsed(json), 2)[0]), counter)
+    ) ||
+    [...upgradersOf(after).keys()].some(isFalseUpgrader)
+  )
+}
+
+/** The bytes of the notes on upgrades and repeats, which a write takes over from earlier writes. */
+export function bytesOfNotes({ root }: DotStore): number {
+  return JSON.stringify(['^', '<', '@', '~'].map(name => plainOf(childOf(root, name)))).length
+}

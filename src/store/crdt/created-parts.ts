@@ -1,0 +1,46 @@
+/** The records and maps that a page has created lately. A delete may yet show that one was moved. */
+import { createdKeysMax, createdPartsMax } from '../../dynamo/core/limits.ts'
+import { isRecent, type Place } from './moves.ts'
+
+/** So many lists can have their own part under one id. */
+export const namesakesMax = 16
+
+export class CreatedParts<Part extends { readonly place: Place; readonly atMs: number }> {
+  /** By key or id, the latest last. */
+  readonly #byKey = new Map<string, readonly Part[]>()
+  #count = 0
+  #trimmedAtMs: number | undefined
+
+  under(key: string): readonly Part[] {
+    return this.#byKey.get(key) ?? []
+  }
+
+  add(part: Part): void {
+    const { key, path } = part.place
+    const others = this.#take(key).filter(({ place }) => place.path !== path)
+    if (this.#exceeds(1) || !isRecent(this.#trimmedAtMs, part.atMs)) this.#trim(part.atMs)
+    const parts = [...others, part].slice(-namesakesMax)
+    this.#byKey.set(key, parts)
+    this.#count += parts.length
+  }
+
+  /** A sixteenth at a time, because a `Map` finds its oldest entry more slowly after each delete. */
+  #trim(nowMs: number): void {
+    this.#trimmedAtMs = nowMs
+    for (const [key, parts] of this.#byKey) {
+      if (!this.#exceeds(15 / 16) && isRecent(parts.at(-1)?.atMs, nowMs)) return
+      this.#take(key)
+    }
+  }
+
+  #exceeds(share: number): boolean {
+    return this.#byKey.size >= share * createdKeysMax || this.#count >= share * createdPartsMax
+  }
+
+  #take(key: string): readonly Part[] {
+    const parts = this.under(key)
+    this.#byKey.delete(key)
+    this.#count -= parts.length
+    return parts
+  }
+}

@@ -1,0 +1,353 @@
+/**
+ * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain
+ * values. A type turns the difference between the value read and the value written into dots
+ * (`dot-store.ts`).
+ *
+ * Each kind of type names its children with its own first character. So a field whose type changes
+ * between versions is never misread.
+ */
+import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { OnlyJson } from '../api/json.ts'
+import { kindOf } from '../support/text.ts'
+import {
+  childOf,
+  compare,
+  emptyNode,
+  isEntry,
+  isSameJson,
+  latest,
+  leafOf,
+  jsonOf,
+  namesIn,
+  parsed,
+  sumOf,
+  withChildren
+} from './dot-store.ts'
+import { renewed } from './edited-key.ts'
+import { editOfEntry } from './removals.ts'
+import type { DotNode, Edit, DataType, ValueOf } from '../api/data-types.ts'
+import { issuesOf } from './schema.ts'
+import { withoutSnapshots } from './snapshots.ts'
+
+/**
+ * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits,
+ * the later by the writers' clocks wins. `fallback` is shown while the field is missing or does not
+ * fit `schema`. The stored value is then kept until the field is changed.
+ *
+ * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
+ */
+export function register<Value>(
+  fallback: Value,
+  schema?: StandardSchemaV1<Value, unknown>,
+  ..._json: OnlyJson<Value>
+): DataType<Value> {
+  const fits = (value: unknown): boolean =>
+    value !== undefined && issuesOf(schema, value) === undefined
+  const hides = (node: DotNode): boolean => {
+    const stored = latest(childOf(node, '=').values)
+    return stored !== undefined && !fits(jsonOf(stored))
+  }
+  return { ...registerOf(fallback, 'a value that fits its schema', fits), ...(schema && { hides }) }
+}
+
+/**
+ * A {@link register} of a string. For text that people edit together, see `dynamesh/yjs`.
+ *
+ * @example record({ title: text() })
+ */
+export function text(fallback = ''): DataType<string> {
+  return registerOf(fallback, 'a string', value => typeof value === 'string')
+}
+
+/**
+ * A {@link register} of a number. For amounts that add up, see {@link counter}.
+ *
+ * @example record({ price: number() })
+ */
+export function number(fallback = 0): DataType<number> {
+  return registerOf(fallback, 'a number', Number.isFinite)
+}
+
+/**
+ * A {@link register} of a boolean, false at first.
+ *
+ * @example record({ done: flag() })
+ */
+export function flag(): DataType<boolean> {
+  return registerOf<boolean>(false, 'true or false', value => typeof value === 'boolean')
+}
+
+function registerOf<Value>(
+  fallback: Value,
+  expected: string,
+  fits: (value: unknown) => boolean
+): DataType<Value> {
+  const read = (node: DotNode): Value => {
+    const stored = latest(childOf(node, '=').values)
+    const value = stored && jsonOf(stored)
+    if (fits(value)) return value as Value
+    return typeof fallback === 'object' ? structuredClone(fallback) : fallback
+  }
+  return {
+    needsDots: false,
+    read,
+    write: (node, value, edit) => {
+      mustFit(fits(value), expected, value, edit)
+      const isChanged = !isSameJson(value, read(node))
+      if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
+      const dot =
+        edit.registerActor === undefined
+          ? edit
+          : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
+      const afterMs = Math.min(
+        (latest(childOf(node, '=').values)?.[2] ?? 0) + 1,
+        Number.MAX_SAFE_INTEGER
+      )
+      // Two devices may create the same entry, and only one of them sets this field. The other
+      // fills in the default, which gets the time 0 so that it loses.
+      const timeMs = isChanged || edit.kind !== 'update' ? Math.max(edit.wallMs, afterMs) : 0
+      return withChildren(node, [['=', leaf(dot, JSON.stringify(value), timeMs)]])
+    }
+  }
+}
+
+/**
+ * An integer that counts up and down. Concurrent changes add up, so two devices that both lower 3
+ * to 0 leave -3. For an amount that people set, see {@link number}.
+ *
+ * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
+ */
+export function counter(): DataType<number> {
+  return {
+    needsDots: true,
+    read: node => sumOf(childOf(node, '#').values),
+    write: (node, value, edit) => {
+      mustFit(
+        Number.isSafeInteger(value),
+        'an integer',
+        value,
+        edit,
+        Number.isFinite(value) ? String(value) : undefined
+      )
+      const { values } = childOf(node, '#')
+      if (value === sumOf(values)) return node
+      const others = values.filter(([actor]) => actor !== edit.actor)
+      return withChildren(node, [
+        [
+          '#',
+          leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sumOf(others))])
+        ],
+        ['%', noteOfTaken(node, value, edit)]
+      ])
+    }
+  }
+}
+
+/**
+ * For a counter that an upgrade has filled, notes the most that a writer has taken from that count,
+ * and the count itself (`withoutOverdraft` in `upgrades.ts`). The amount is stored in the place of
+ * the note's time, because every merge keeps the note with the highest time.
+ */
+function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
+  const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]
+  const [base, second] = values.filter(([actor]) => upgraders.has(actor))
+  // A counter that was converted in place has old counts beside that of the upgrade.
+  if (
+    kind === 'upgrade' ||
+    base === undefined ||
+    second !== undefined ||
+    (values.length > 1 && note === emptyNode)
+  )
+    return note
+  const taken = value < 0 ? 0 : Math.max(sumOf([base]) - value, 0)
+  return taken > (note.values[0]?.[2] ?? -1)
+    ? leafOf(['', 0, taken, JSON.stringify([base[0], base[3]])])
+    : note
+}
+
+/**
+ * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal.
+ * Appending an element that is already there counts as an add.
+ *
+ * @example await peer.collection('tags', { of: set() }).update('post', (tags = []) => [...tags, 'new'])
+ */
+export function set<Element extends string | number = string>(): DataType<
+  readonly NoInfer<Element>[]
+> {
+  const isElement = (value: unknown): value is Element =>
+    typeof value === 'string' || Number.isFinite(value)
+  return {
+    needsDots: true,
+    read: node =>
+      namesIn(node, '+')
+        .map(parsed)
+        .filter(isElement)
+        .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
+    write: (node, elements, edit) => {
+      mustFit(
+        Array.isArray(elements) && elements.every(isElement),
+        'an array of strings or numbers',
+        elements,
+        edit
+      )
+      const removed = new Set(namesIn(node, '+'))
+      const added = elements
+        .map(element => JSON.stringify(element))
+        .filter(name => !removed.delete(name) || edit.kind === 'put')
+      return withChildren(node, [
+        ...[...removed].map(name => [`+${name}`, emptyNode] as const),
+        ...added.map(name => [`+${name}`, leaf(edit)] as const)
+      ])
+    }
+  }
+}
+
+/**
+ * Named fields, each merged by its own type. Stored fields that are not named here are kept.
+ *
+ * @example record({ title: text(), done: flag(), amount: counter() })
+ */
+export function record<Fields extends Readonly<Record<string, DataType<unknown>>>>(
+  fields: Fields
+): DataType<{ readonly [Name in keyof Fields]: ValueOf<Fields[Name]> }> {
+  const types = Object.entries(fields)
+  for (const [name, type] of types)
+    if (kindOf(type) !== 'an object')
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `The field ${name} must be a data type, such as text(), got ${kindOf(type)}.`
+      )
+  const childName = (name: string, { storedName = name }: DataType<unknown>): string =>
+    `.${storedName}`
+  const childNames = types.map(([name, type]) => childName(name, type))
+  const twice = childNames.find((name, index) => childNames.indexOf(name) !== index)
+  if (twice !== undefined)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `Two fields are stored as ${twice.slice(1)}. Give one of them another name with storedAs.`
+    )
+  const typeOf = (name: string): DataType<unknown> | undefined =>
+    types.find(([field]) => field === name)?.[1]
+  return {
+    needsDots: types.some(([, type]) => type.needsDots),
+    typeOf,
+    typeAt: name => types[childNames.indexOf(name)]?.[1],
+    shape: JSON.stringify(childNames.toSorted()),
+    fallbackOf: name => typeOf(name)?.read(emptyNode),
+    read: node =>
+      Object.fromEntries(
+        types.map(([name, type], at) => [name, type.read(childOf(node, childNames[at] as string))])
+      ) as {
+        [Name in keyof Fields]: ValueOf<Fields[Name]>
+      },
+    write: (node, value, edit) => {
+      const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
+      mustFit(kindOf(value) === 'an object', expected, value, edit)
+      const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))
+      mustFit(
+        unknown === undefined,
+        expected,
+        value,
+        edit,
+        `one with ${JSON.stringify(unknown?.slice(0, 64))}`
+      )
+      return withChildren(
+        node,
+        types.map(([name, type]) => [
+          childName(name, type),
+          type.write(childOf(node, childName(name, type)), value[name], { ...edit, field: name })
+        ])
+      )
+    }
+  }
+}
+
+/**
+ * A field of a {@link record} that is stored under another name than the app uses. Give a renamed
+ * field its first name here. Old and new tabs then edit the same field, and need no `upgrade`.
+ *
+ * @example record({ findings: storedAs('notes', text()) })
+ */
+export function storedAs<Value>(name: string, type: DataType<Value>): DataType<Value> {
+  if (typeof name !== 'string' || kindOf(type) !== 'an object')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "storedAs needs a name and a data type, as in storedAs('notes', text()), " +
+        `got ${kindOf(name)} and ${kindOf(type)}.`
+    )
+  return { ...type, storedName: name }
+}
+
+/**
+ * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key
+ * then has the whole value that the writer of the edit saw, merged with that of any other edit that
+ * no removal has seen.
+ *
+ * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
+ */
+export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<string, Value>>> {
+  return {
+    needsDots: true,
+    typeOf: () => type,
+    typeAt: name => (isEntry(name) ? type : undefined),
+    shape: `/${type.shape ?? ''}`,
+    read: node =>
+      Object.fromEntries(
+        namesIn(node, '/')
+          .filter(name => entryOf(node, name) !== emptyNode)
+          .map(name => [name, type.read(childOf(node, `/${name}`))])
+      ),
+    write: (node, entries, edit) => {
+      mustFit(kindOf(entries) === 'an object', 'an object', entries, edit)
+      const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
+        const stored = entryOf(node, name)
+        const isNew = stored === emptyNode
+        const inner = { ...edit, isNew, registerActor: undefined }
+        if (!isNew && edit.kind !== 'put' && isSameJson(type.read(stored), value))
+          return [`/${name}`, stored]
+        if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(stored, value, inner)]
+        return [
+          `/${name}`,
+          {
+            ...type.write(renewed(withoutSnapshots(stored), edit), value, inner),
+            values: [editOfEntry(stored, edit)]
+          }
+        ]
+      })
+      const removed = namesIn(node, '/').filter(name => !Object.hasOwn(entries, name))
+      return withChildren(node, [
+        ...removed.map(name => [`/${name}`, emptyNode] as const),
+        ...written
+      ])
+    }
+  }
+}
+
+/**
+ * An entry exists while it has a dot of its own. What an upgrade added to a removed one does not
+ * count.
+ */
+function entryOf(map: DotNode, name: string): DotNode {
+  const entry = childOf(map, `/${name}`)
+  return entry.values.length > 0 ? entry : emptyNode
+}
+
+function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
+  return leafOf([dot.actor, dot.counter, timeMs, json])
+}
+
+function mustFit(
+  fits: boolean,
+  expected: string,
+  value: unknown,
+  { field }: Edit,
+  got = kindOf(value)
+): void {
+  if (fits) return
+  const what = field === undefined ? 'The value' : `The field ${field}`
+  throw new StoreError(
+    'ERR_VALUE_TYPE',
+    `${what} does not fit its data type: expected ${expected}, got ${got}.`
+  )
+}

@@ -1,0 +1,272 @@
+/**
+ * The state of every data type: a tree of dotted values under one version vector (a causal CRDT:
+ * Almeida, Shoker and Baquero 2018).
+ *
+ * The first character of a node's name says what the node is. So the merge needs no types, and a
+ * client also merges and keeps the fields that only a newer client understands.
+ *
+ * | name    | the node is              | its values are                                       |
+ * | ------- | ------------------------ | ---------------------------------------------------- |
+ * | `.name` | a field of a record      |                                                      |
+ * | `=`     | a register               | concurrent values, of which the latest wins          |
+ * | `#`     | a counter                | the count of each actor                              |
+ * | `+json` | an element of a set      | the edits that added it                              |
+ * | `/key`  | an entry of a map        | its last edits                                       |
+ * | `-`     | a note in a map's entry  | what was removed inside the entry (`removals.ts`)    |
+ * | `?`     | a note in a map's entry  | what each concurrent edit left (`snapshots.ts`)      |
+ * | `!name` | a note beside `+` or `/` | that it was removed after an upgrade (`removals.ts`) |
+ * | `%`     | a note beside a counter  | the most that was taken from an upgrade's count      |
+ * | `^`     | a note at the root       | the upgrades that were made (`upgrades.ts`)          |
+ * | `<`     | a note at the root       | the entry as it was before them (`originals.ts`)     |
+ * | `@`     | a note at the root       | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `~`     | a note at the root       | the requests of earlier edits (`fingerprints.ts`)    |
+ *
+ * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for
+ * edits that it has not seen.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { jsonDepthMax } from '../../dynamo/core/limits.ts'
+import { kindOf, textOf, utf8 } from '../support/text.ts'
+import type { Dotted, DotNode } from '../api/data-types.ts'
+
+export interface DotStore {
+  /** The highest schema version among its writers. */
+  readonly version: number
+  /**
+   * The last counter of each actor. For a device, it is the time up to which its actors are
+   * retired.
+   */
+  readonly seen: ReadonlyMap<string, number>
+  readonly root: DotNode
+}
+
+/**
+ * The store that was last read or written. One edit needs its value several times, and decoding a
+ * large one takes most of its time.
+ */
+let lastCoded: { readonly text: string; readonly store: DotStore } | undefined
+
+export const emptyNode: DotNode = { values: [], children: new Map() }
+
+export function childOf(node: DotNode, name: string): DotNode {
+  return node.children.get(name) ?? emptyNode
+}
+
+/** Replaces children. An empty one is removed. */
+export function withChildren(
+  node: DotNode,
+  changed: readonly (readonly [string, DotNode])[]
+): DotNode {
+  const children = new Map(node.children)
+  for (const [name, child] of changed) {
+    if (isEmpty(child)) children.delete(name)
+    else children.set(name, child)
+  }
+  // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node
+  // that is read.
+  const names = [...children.keys()]
+  const isInOrder = names.every((name, index) => index === 0 || name > (names[index - 1] as string))
+  return {
+    values: node.values,
+    children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b)))
+  }
+}
+
+/** The value that wins in a register. */
+export function latest(values: readonly Dotted[]): Dotted | undefined {
+  return sorted(values).at(-1)
+}
+
+export function sumOf(counts: readonly Dotted[]): number {
+  return counts.reduce((total, count) => total + (Number(count[3]) || 0), 0)
+}
+
+/** Replaces each child with what `change` makes of it. */
+export function withEachChild(
+  node: DotNode,
+  change: (child: DotNode, name: string) => DotNode
+): DotNode {
+  const changed = [...node.children].map(([name, child]) => [name, change(child, name)] as const)
+  return changed.every(([name, child]) => child === node.children.get(name))
+    ? node
+    : withChildren(node, changed)
+}
+
+export function leafOf(...values: readonly Dotted[]): DotNode {
+  return { ...emptyNode, values }
+}
+
+/** The actors that have a value in the node, or below it. */
+export function actorsIn(node: DotNode, actors: Set<string> = new Set()): ReadonlySet<string> {
+  for (const [actor] of node.values) actors.add(actor)
+  for (const child of node.children.values()) actorsIn(child, actors)
+  return actors
+}
+
+export function hasDot({ values }: DotNode, [actor, counter]: Dotted): boolean {
+  return values.some(value => value[0] === actor && value[1] === counter)
+}
+
+/** True for the name of a set's element or a map's entry. Only these can be removed. */
+export function isRemovable(name: string): boolean {
+  return name.startsWith('+') || isEntry(name)
+}
+
+export function isEntry(name: string): boolean {
+  return name.startsWith('/')
+}
+
+export function byTime(a: Dotted, b: Dotted): number {
+  return a[2] - b[2] || compare(a[3], b[3]) || compare(a[0], b[0]) || a[1] - b[1]
+}
+
+function sorted(values: readonly Dotted[]): readonly Dotted[] {
+  return values.length < 2 ? values : values.toSorted(byTime)
+}
+
+export function compare<Value extends string | number>(a: Value, b: Value): number {
+  return Number(a > b) - Number(a < b)
+}
+
+/**
+ * JSON: `[version, [[actor, counter]…], node]`, where a node is `[values, [[name, node]…]]`. Equal
+ * stores are equal bytes.
+ */
+export function encodeStore(store: DotStore): Uint8Array {
+  lastCoded = { text: textOfStore(store), store }
+  return utf8(lastCoded.text)
+}
+
+export function textOfStore({ version, seen, root }: DotStore): string {
+  return JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plainOf(root)])
+}
+
+export function plainOf({ values, children }: DotNode): unknown {
+  return [sorted(values), [...children].map(([name, child]) => [name, plainOf(child)])]
+}
+
+/** @throws `ERR_VALUE_MALFORMED` */
+export function decodeStore(bytes: Uint8Array): DotStore {
+  const text = textOf(bytes) ?? ''
+  if (lastCoded?.text !== text) lastCoded = { text, store: storeOf(text) }
+  return lastCoded.store
+}
+
+/** The values of the store that was decoded last, as their check has parsed them. */
+let checked = new Map<Dotted, unknown>()
+
+/** The parsed JSON of a value. Each caller gets an object of its own. */
+export function jsonOf(value: Dotted): unknown {
+  const json = checked.get(value)
+  return checked.delete(value) ? json : parsed(value[3])
+}
+
+export function storeOf(text: string): DotStore {
+  checked = new Map()
+  const [version, seen, root] = list(parsed(text), 3)
+  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
+}
+
+export function nodeOf(plain: unknown, depth = 0): DotNode {
+  if (depth > jsonDepthMax) malformed()
+  const node = list(plain, 2)
+  const values = list(node[0])
+  for (const value of values) mustBeDotted(value)
+  return { values: values as readonly Dotted[], children: childrenOf(list(node[1]), depth + 1) }
+}
+
+function mustBeDotted(plain: unknown): void {
+  const value = list(plain, 4)
+  string(value[0])
+  count(value[1])
+  count(value[2])
+  if (value[3] !== '0') checked.set(value as Dotted, parsed(string(value[3])))
+}
+
+function childrenOf(plain: readonly unknown[], depth: number): DotNode['children'] {
+  if (plain.length === 0) return emptyNode.children
+  const children = new Map<string, DotNode>()
+  let last: string | undefined
+  let isAsWritten = true
+  for (const each of plain) {
+    const pair = list(each, 2)
+    const name = string(pair[0])
+    const child = nodeOf(pair[1], depth)
+    isAsWritten &&= (last === undefined || name > last) && !isEmpty(child)
+    children.set(name, child)
+    last = name
+  }
+  // Only another program stores names out of order, or an empty node.
+  return isAsWritten ? children : withChildren(emptyNode, [...children]).children
+}
+
+function isEmpty({ values, children }: DotNode): boolean {
+  return values.length + children.size === 0
+}
+
+export function pairs<Value>(
+  plain: unknown,
+  read: (value: unknown) => Value
+): readonly (readonly [string, Value])[] {
+  return list(plain).map(each => {
+    const pair = list(each, 2)
+    return [string(pair[0]), read(pair[1])]
+  })
+}
+
+/** JSON in which the order of an object's properties does not count. */
+export function sortedJson(value: unknown): string {
+  return JSON.stringify(value, (_name, part: unknown) =>
+    kindOf(part) === 'an object'
+      ? Object.fromEntries(Object.entries(part as object).sort(([a], [b]) => compare(a, b)))
+      : part
+  )
+}
+
+/**
+ * True if both have the same {@link sortedJson}, which would take several times as long to make.
+ */
+export function isSameJson(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
+  const own = (parts: object, name: string): unknown =>
+    Object.hasOwn(parts, name) ? Reflect.get(parts, name) : undefined
+  return (
+    Array.isArray(a) === Array.isArray(b) &&
+    Object.keys(a).every(name => isSameJson(own(a, name), own(b, name))) &&
+    Object.keys(b).every(name => Object.hasOwn(a, name) || own(b, name) === undefined)
+  )
+}
+
+export function parsed(json: string): unknown {
+  try {
+    return JSON.parse(json)
+  } catch {
+    return malformed()
+  }
+}
+
+export function list(plain: unknown, length?: number): readonly unknown[] {
+  return Array.isArray(plain) && plain.length === (length ?? plain.length) ? plain : malformed()
+}
+
+export function count(plain: unknown): number {
+  return typeof plain === 'number' && Number.isSafeInteger(plain) && plain >= 0
+    ? plain
+    : malformed()
+}
+
+export function string(plain: unknown): string {
+  return typeof plain === 'string' ? plain : malformed()
+}
+
+function malformed(): never {
+  throw new StoreError(
+    'ERR_VALUE_MALFORMED',
+    'The stored value is not of a data type: something else wrote this key. ' +
+      'Read it as bytes, or delete it.'
+  )
+}
+
+export function namesIn(node: DotNode, kind: string): readonly string[] {
+  return [...node.children.keys()].filter(name => name.startsWith(kind)).map(name => name.slice(1))
+}

@@ -1,0 +1,57 @@
+/**
+ * One put or update of a stored value: it gets a dot, its type writes it, and what it removed and
+ * counted is noted.
+ */
+import type { DataType, Edit } from '../api/data-types.ts'
+import type { EditWriter } from './actors.ts'
+import { withAttempt } from './attempts.ts'
+import { emptyNode, type DotStore } from './dot-store.ts'
+import { traceOf, withRemovalsNoted } from './removals.ts'
+import { upgradersOf } from './upgrades.ts'
+
+/** A type checks a value by writing it. Nothing is kept of this edit. */
+export const trial: Edit = {
+  kind: 'put',
+  actor: '',
+  counter: 1,
+  wallMs: 0,
+  isNew: true,
+  registerActor: '',
+  upgraders: new Map()
+}
+
+/**
+ * The store after the write. If nothing is `stored` yet, the new store has this `version`.
+ * `withCarried` adds what goes along with a move or an undo (`moves.ts`).
+ */
+export function edited<Value>(
+  type: DataType<Value>,
+  stored: DotStore | undefined,
+  version: number,
+  value: Value,
+  writer: EditWriter,
+  withCarried: (after: DotStore, edit: Edit) => DotStore = after => after
+): DotStore {
+  const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
+  const dot = type.needsDots
+    ? writer.nextDot(before.seen, actor => traceOf(actor, before.root))
+    : { actor: '', counter: 0 }
+  const upgraders = upgradersOf(before)
+  const kind = writer.isPut ? 'put' : 'update'
+  const edit: Edit = {
+    ...dot,
+    kind,
+    wallMs: writer.wallMs,
+    isNew: stored === undefined,
+    registerActor: '',
+    upgraders
+  }
+  const written = type.write(before.root, value, edit)
+  const root = withRemovalsNoted(before, written, upgraders)
+  // The trace includes the keys that this edit has removed. The next edit then finds a smaller
+  // trace, and begins a new actor.
+  if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
+  const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
+  const after = withCarried({ version: before.version, seen, root }, edit)
+  return withAttempt(before, after, dot, writer)
+}

@@ -1,0 +1,101 @@
+/**
+ * Remembers thousands of requests whose notes a value has dropped (`attempts.ts`). A *fingerprint*
+ * tells a repeated edit that the value has it already. It cannot undo an attempt, because it does
+ * not say what that added.
+ *
+ * Fingerprints are stored in *blocks*: a name made of the content, the times of the first and the
+ * last edit, and the fingerprints as one string. A merge only unites the blocks, of which siblings
+ * share all but the newest. The next edit drops what is there twice, and the oldest.
+ */
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { requestFingerprintsMax } from '../../dynamo/core/limits.ts'
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { utf8 } from '../support/text.ts'
+import { byTime, childOf, leafOf, withChildren } from './dot-store.ts'
+
+/**
+ * That is 60 bits, and they may match at any place of a block. So a full memory mistakes a new
+ * request once in 28 trillion edits.
+ */
+const printLength = 10
+const eachPrint = /.{10}/g
+const blockLengthMax = 128 * printLength
+
+export function hasFingerprint(root: DotNode, request: string): boolean {
+  const { values } = childOf(root, '~')
+  return values.length > 0 && isIn(values, fingerprintOf(request))
+}
+
+/**
+ * The root with the fingerprints of the requests that were made at these times, and without the
+ * oldest ones.
+ */
+export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
+  const blocks = [
+    ...childOf(root, '~').values,
+    ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))
+  ]
+  if (blocks.length === 0) return root
+  const remaining: Dotted[] = []
+  let room = requestFingerprintsMax * printLength
+  for (const block of blocks.sort(byTime).reverse()) {
+    const rest = without(remaining, block)
+    if (room > 0 && printsOf(rest) !== '') remaining.unshift(rest)
+    room -= printsOf(rest).length
+  }
+  return withChildren(root, [['~', leafOf(...joined(remaining))]])
+}
+
+/**
+ * The block without what later ones have. Only those whose times reach back into it are searched,
+ * and usually there are none.
+ */
+function without(later: readonly Dotted[], block: Dotted): Dotted {
+  const [, fromMs, untilMs] = block
+  const overlapping = later.filter(other => other[1] <= untilMs)
+  return overlapping.length === 0
+    ? block
+    : blockOf(
+        printsOf(block).replace(eachPrint, print => (isIn(overlapping, print) ? '' : print)),
+        fromMs,
+        untilMs
+      )
+}
+
+/**
+ * Neighbours that fit into one block become one, the oldest first. So a full block stays as it is.
+ */
+function joined(blocks: readonly Dotted[]): readonly Dotted[] {
+  const all: Dotted[] = []
+  for (const block of blocks) {
+    const last = all.at(-1)
+    if (last === undefined || printsOf(last).length + printsOf(block).length > blockLengthMax)
+      all.push(block)
+    else
+      all[all.length - 1] = blockOf(
+        printsOf(last) + printsOf(block),
+        Math.min(last[1], block[1]),
+        block[2]
+      )
+  }
+  return all
+}
+
+function blockOf(prints: string, fromMs: number, untilMs: number): Dotted {
+  return [`~${crc32(utf8(prints))}`, fromMs, untilMs, `"${prints}"`]
+}
+
+function printsOf(block: Dotted): string {
+  return block[3].slice(1, -1)
+}
+
+function isIn(blocks: readonly Dotted[], print: string): boolean {
+  return blocks.some(block => block[3].includes(print))
+}
+
+/** Callers may number their ids, so a part of the name itself would not do. */
+function fingerprintOf(request: string): string {
+  return toBase64Url(sha256(utf8(request))).slice(0, printLength)
+}

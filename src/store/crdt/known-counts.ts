@@ -1,0 +1,278 @@
+/**
+ * Lets a counter that is put back count once. Ada deletes "3 milk" and taps "Undo", while Ben ticks
+ * the milk off. His edit wins over her delete, and brings the old counts back. If her put counted 3
+ * anew, the merge would have 6.
+ *
+ * No merge can tell which of Ben's counts her 3 stands for. So a page or process remembers the
+ * counts that it has read, and a counter that it puts back or moves begins with them (`README.md`).
+ */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { cancelledCountsMax, knownCountersMax } from '../../dynamo/core/limits.ts'
+import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
+import { hasSeen } from './actors.ts'
+import { cancelling, moved, withActorsListed } from './carried-counts.ts'
+import {
+  childOf,
+  isEntry,
+  leafOf,
+  sumOf,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import {
+  cursorAt,
+  cursorBelow,
+  isSameValue,
+  type Cursor,
+  type EnclosingValue
+} from './enclosing-values.ts'
+import { lastCounts } from './merge.ts'
+import { isFieldOrKey, isRecent, topOf, type Amendment, type Place, type Site } from './moves.ts'
+
+/** What the format of one entry tells the memory, and asks of it. */
+export interface EntryCounts {
+  /**
+   * A value is being deleted, or it was read. A read gives the hybrid time at which the owners took
+   * the value, or `Infinity` if they have not yet.
+   */
+  note(type: DataType<unknown>, root: DotNode, how: number | 'delete'): void
+  /** The store `after` an edit, with the counts that its new counters begin with. */
+  carriedInto(
+    type: DataType<unknown>,
+    before: DotStore | undefined,
+    after: DotStore,
+    edit: CountsEdit
+  ): DotStore
+}
+
+interface CountsEdit {
+  readonly isPut: boolean
+  /** The time of the latest sibling that the edit is made to, which may be a delete. */
+  readonly hybridTime: number
+}
+
+/** The hybrid time of the value in which a counter was read, or how this page has removed it. */
+type Sighting = number | CountsEdit | 'delete'
+
+interface Counter {
+  readonly counts: readonly Dotted[]
+  readonly place: Place
+  readonly enclosing: readonly EnclosingValue[]
+}
+
+interface KnownCounter extends Counter {
+  readonly last: Sighting
+  /** When this page has removed it. */
+  readonly removedAtMs: number | undefined
+}
+
+/** A counter that a put has created with a count of its own. */
+interface NewCounter extends Counter {
+  readonly own: Dotted
+  readonly site: Site
+  readonly atMs: number
+}
+
+export class KnownCounts {
+  readonly #byPath = new RecentMap<string, KnownCounter>(knownCountersMax)
+  // These only find the candidates for a move. A name is no evidence of one.
+  readonly #read = new RecentMap<string, KnownCounter>(knownCountersMax)
+  readonly #removed = new RecentMap<string, KnownCounter>(knownCountersMax)
+  readonly #created = new RecentMap<string, NewCounter>(knownCountersMax)
+
+  of(site: Site): EntryCounts {
+    const top = topOf(site)
+    return {
+      note: (type, root, how) => this.#note(root, cursorAt(top, type, root), how, site.nowMs()),
+      carriedInto: (type, before, after, edit) => {
+        const atMs = site.nowMs()
+        if (before !== undefined)
+          this.#note(before.root, cursorAt(top, type, before.root), edit, atMs, after.root)
+        const carried: Dotted[] = []
+        const visit = (old: DotNode | undefined, node: DotNode, cursor: Cursor): DotNode =>
+          withEachChild(node, (child, name) => {
+            const oldChild = counterpartIn(old, name)
+            if (child === oldChild) return child
+            if (isFieldOrKey(name))
+              return visit(oldChild, child, cursorBelow(cursor, name, child, old !== undefined))
+            const [own] = name === '#' && old === undefined ? child.values : []
+            if (own === undefined) return child
+            const sum = sumOf([own])
+            const { place } = cursor
+            const counter = { own, counts: [own], place, enclosing: cursor.enclosing(), site, atMs }
+            // A put may be made several times, and then finds its own earlier form.
+            const counts = this.#countsFor(counter, before, edit).filter(
+              ([actor]) => actor !== own[0]
+            )
+            const rest = sum - sumOf(counts)
+            if (edit.isPut && rest === sum)
+              for (const each of namesOf(counter)) this.#created.set(each, counter)
+            for (const count of counts) carried.push(count)
+            if (rest !== 0) counts.push([own[0], own[1], own[2], JSON.stringify(rest)])
+            return leafOf(...counts)
+          })
+        const root = visit(before?.root, after.root, cursorAt(top, type, after.root))
+        return carried.length === 0
+          ? after
+          : { ...after, root, seen: withActorsListed(after.seen, carried) }
+      }
+    }
+  }
+
+  /** This page has deleted all entries of the list. */
+  noteCleared(list: string, nowMs: number): void {
+    for (const [, known] of [...this.#byPath.entries()])
+      if (known.place.list === list && isRead(known.last)) this.#remember(known, 'delete', nowMs)
+  }
+
+  /** The counts that a new counter begins with. */
+  #countsFor(
+    counter: NewCounter,
+    before: DotStore | undefined,
+    edit: CountsEdit
+  ): readonly Dotted[] {
+    const { own, place } = counter
+    const sum = sumOf([own])
+    const countsOf = (known: KnownCounter | undefined): readonly Dotted[] =>
+      known === undefined ? [] : moved(known.counts, known.place.home, place.home)
+    const here = this.#byPath.get(place.path)
+    // One edit renames a column of a board, and so moves each unchanged card in it.
+    const underKey = ({ enclosing }: Counter): Counter['enclosing'] =>
+      enclosing.filter(({ key }) => key === place.key)
+    const isRekeyed = (removed: KnownCounter): boolean =>
+      removed.last === edit && isSameValue(underKey(removed), underKey(counter))
+    const left = namesOf(counter)
+      .map(name => this.#removed.get(name))
+      .findLast(
+        removed => removed !== undefined && (isSourceOf(counter, removed) || isRekeyed(removed))
+      )
+    const isMove = left?.last === edit
+    const isHere = !isMove && here !== undefined && sumOf(here.counts) === sum
+    const isGone = here !== undefined && isRemoved(here, before, edit)
+    // An update that moves no key may be an increment, so its own count always counts. If it is an
+    // undo, the counts that were removed must not come back beside it.
+    if (!edit.isPut && !isMove)
+      return cancelled(isHere && !isGone ? [] : countsOf(isHere ? here : left))
+    // A put states a count, so it takes the place of an equal one that it has not been shown.
+    const gone = isGone || isHere ? countsOf(here) : []
+    const isPutBack = isHere && (isSourceOf(counter, here) || isOfThisPut(here, own))
+    // A counter with counts from this place has been moved away from here, and is on its way back.
+    const read = this.#read.get(nameOf(counter))
+    const isReturning =
+      read !== here && countsOf(read).some(([actor]) => gone.some(count => count[0] === actor))
+    // Two devices that put back or move the same counter count once. Any other is a new one.
+    const counts = countsOf(isPutBack ? here : (left ?? (isReturning ? read : undefined)))
+    const actors = new Set(counts.map(([actor]) => actor))
+    const later = gone.filter(([actor]) => actors.has(actor))
+    const others = gone.filter(([actor]) => !actors.has(actor))
+    return lastCounts([...counts, ...later, ...cancelled(others)])
+  }
+
+  /** Notes the counters below `node`, except those that are `staying`. */
+  #note(node: DotNode, cursor: Cursor, how: Sighting, nowMs: number, staying?: DotNode): void {
+    for (const [name, child] of node.children) {
+      const next = counterpartIn(staying, name)
+      if (next === child) continue
+      if (isFieldOrKey(name)) {
+        const inner = cursorBelow(cursor, name, child, staying !== undefined)
+        // Reads are frequent, and serve only `noteCleared`, which removes whole entries.
+        this.#note(child, isRead(how) ? { ...cursor, place: inner.place } : inner, how, nowMs, next)
+      } else if (name === '#' && staying?.children.has(name) !== true)
+        this.#remember(
+          { counts: child.values, place: cursor.place, enclosing: cursor.enclosing() },
+          how,
+          nowMs
+        )
+    }
+  }
+
+  #remember(seen: Counter, how: Sighting, nowMs: number): void {
+    const { counts, place } = seen
+    const known = this.#byPath.get(place.path)
+    if (known !== undefined) {
+      // A screen may read a value once more while its delete is under way.
+      if (isRead(how) && !isRead(known.last) && String(known.counts) === String(counts)) return
+      const [byName, names] = isRead(known.last)
+        ? [this.#read, [nameOf(known)]]
+        : [this.#removed, namesOf(known)]
+      for (const name of names) if (byName.get(name) === known) byName.take(name)
+    }
+    const counter = { ...seen, last: how, removedAtMs: isRead(how) ? undefined : nowMs }
+    this.#byPath.set(place.path, counter)
+    if (isRead(how)) return this.#read.set(nameOf(counter), counter)
+    for (const name of namesOf(counter)) {
+      this.#removed.set(name, counter)
+      const created = this.#created.get(name)
+      if (created === undefined || !isSourceOf(created, counter)) continue
+      this.#created.take(name)
+      if (created.place.path !== place.path) created.site.amend(exchange(created, counter))
+    }
+  }
+}
+
+/** The put has turned out to be a move. Its own count gives way to those that were deleted. */
+function exchange({ own, place }: NewCounter, source: KnownCounter): Amendment {
+  const counts = [cancelling(own), ...moved(source.counts, source.place.home, place.home)]
+  const actors = new Set(counts.map(([actor]) => actor))
+  return {
+    place,
+    change: (node, _edit, carried) => {
+      const { values } = childOf(node, '#')
+      const has = ([actor]: Dotted): boolean => values.some(count => count[0] === actor)
+      const isCancelled = (count: Dotted): boolean =>
+        has(cancelling(count)) && !actors.has(cancelling(count)[0])
+      if (!has(own) || has(cancelling(own)) || counts.slice(1).some(isCancelled)) return undefined
+      for (const count of counts) carried.push(count)
+      return withChildren(node, [['#', leafOf(...lastCounts([...values, ...counts]))]])
+    }
+  }
+}
+
+/** True if this page has removed the very value that the new counter is part of. */
+function isSourceOf(created: NewCounter, { removedAtMs, enclosing }: KnownCounter): boolean {
+  return isRecent(removedAtMs, created.atMs) && isSameValue(enclosing, created.enclosing)
+}
+
+/** True if an earlier form of this very put may have made the counter. */
+function isOfThisPut({ counts, last }: KnownCounter, own: Dotted): boolean {
+  return last === Infinity || counts.some(([actor]) => actor === own[0])
+}
+
+/** A key of a map can be absent. A field is there for as long as its record is. */
+function counterpartIn(other: DotNode | undefined, name: string): DotNode | undefined {
+  return isEntry(name) ? other?.children.get(name) : other && childOf(other, name)
+}
+
+function isRead(sighting: Sighting | undefined): sighting is number {
+  return typeof sighting === 'number'
+}
+
+/**
+ * That a counter is absent does not say that it was removed: the read may be stale, or the write
+ * that made the counter may have been refused and wait for a retry.
+ */
+function isRemoved(
+  { last, place: { keyEdits } }: KnownCounter,
+  before: DotStore | undefined,
+  edit: CountsEdit
+): boolean {
+  if (!isRead(last)) return true
+  if (before === undefined) return edit.hybridTime > last
+  return keyEdits.length > 0 && keyEdits.every(dot => hasSeen(before.seen, dot))
+}
+
+/** The counts, and for each the one that cancels it. */
+function cancelled(counts: readonly Dotted[]): readonly Dotted[] {
+  const both = lastCounts([...counts, ...counts.map(cancelling)])
+  return both.length > 2 * cancelledCountsMax ? [] : both
+}
+
+function nameOf({ place: { key, field }, counts }: Counter): string {
+  return `${sumOf(counts)} ${field.length} ${field}${key}`
+}
+
+/** One for each id or key around it, since a batch may move many expenses with an equal share. */
+function namesOf(counter: Counter): readonly string[] {
+  return counter.enclosing.map(({ key }) => `${key.length} ${key}${nameOf(counter)}`)
+}

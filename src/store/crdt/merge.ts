@@ -1,0 +1,184 @@
+/**
+ * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and
+ * neither does merging a store twice.
+ *
+ * - An element of a set, or an edit of a map's entry, stays unless one of the stores has removed
+ *   it.
+ * - An entry of a map is the merge of what the writers of its remaining edits left in it
+ *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
+ * - Counts and the values of registers are never removed, only replaced by later ones.
+ * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { hasSeen, isRetired } from './actors.ts'
+import { withRepeatsUndone } from './attempts.ts'
+import {
+  actorsIn,
+  byTime,
+  childOf,
+  emptyNode,
+  hasDot,
+  isEntry,
+  isRemovable,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { hasAllRemovalNotes, removedAtVersion, removedInside } from './removals.ts'
+import { withoutSummed } from './retirement.ts'
+import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
+import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
+
+/** One of the stores that are merged, at the node that is being merged. */
+interface Side {
+  readonly node: DotNode
+  readonly seen: ReadonlyMap<string, number>
+  /** An element or entry that this covers, and that the side lacks, was removed by the side. */
+  readonly removed: ReadonlyMap<string, number>
+}
+
+/** The version from which each upgrade began, by its actors. */
+type Upgraders = ReadonlyMap<string, number>
+
+const nothing: ReadonlyMap<string, number> = new Map()
+
+/**
+ * Even a single store may need a merge. A page of commit 817c4ac may have written it, which merges
+ * without regard to upgrades, retired actors and repeats.
+ */
+export function mergeStores(given: readonly DotStore[]): DotStore {
+  const mayConflict = given.length > 1 || given.some(({ root }) => root.children.has('^'))
+  const stores = mayConflict ? given.map(withUpgradesRecognised) : given
+  const [first] = stores
+  if (stores.length === 1 && first !== undefined && needsNoCleanup(first))
+    return withRepeatsUndone(first)
+  const seen = new Map<string, number>()
+  for (const store of stores)
+    for (const [actor, counter] of store.seen)
+      seen.set(actor, Math.max(counter, seen.get(actor) ?? 0))
+  const sides = stores.map(store => ({ node: store.root, seen: store.seen, removed: store.seen }))
+  const root = mergedChildren(sides, upgradersOf(...stores))
+  return withRepeatsUndone(
+    withOneUpgrade({ version: Math.max(...stores.map(({ version }) => version)), seen, root })
+  )
+}
+
+function needsNoCleanup({ root, seen }: DotStore): boolean {
+  return (
+    childOf(root, '^').values.length < 2 && ![...seen.keys()].some(actor => isRetired(actor, seen))
+  )
+}
+
+function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
+  if (sides.every(({ node }) => node.children.size === 0)) return emptyNode
+  const names = new Set(sides.flatMap(({ node }) => [...node.children.keys()]))
+  const merged = (name: string): DotNode => {
+    const below = sides.map(side => ({ ...side, node: childOf(side.node, name) }))
+    if (!isRemovable(name))
+      return { ...mergedChildren(below, upgraders), values: mergedValues(name, below, upgraders) }
+    const removedAt = Math.max(...sides.map(({ node }) => removedAtVersion(node, name)))
+    const isUndone = (actor: string): boolean => (upgraders.get(actor) ?? Infinity) < removedAt
+    const values = staying(below, (side, value) => hasSeen(side.removed, value)).filter(
+      ([actor]) => !isUndone(actor)
+    )
+    if (values.length === 0 || !isEntry(name)) return { ...emptyNode, values }
+    return mergedEntry(below, values, upgraders, isUndone)
+  }
+  return withChildren(
+    emptyNode,
+    [...names].map(name => [name, merged(name)])
+  )
+}
+
+/**
+ * Merges an entry of a map, in which these `edits` remain. Of a side that has none of them, only
+ * what upgrades wrote counts: an upgrade is no edit, so it keeps no entry alive.
+ */
+function mergedEntry(
+  sides: readonly Side[],
+  edits: readonly Dotted[],
+  upgraders: Upgraders,
+  isUndone: (actor: string) => boolean
+): DotNode {
+  const isEditor = ({ node }: Side): boolean => edits.some(edit => hasDot(node, edit))
+  const editors = sides.filter(isEditor)
+  // An entry that was upgraded needs the values of the upgrade that wins. But if a user has removed
+  // the key and added it again, the new entry must not get the old one's upgraded values.
+  const isUpgraded =
+    upgraders.size > 0 &&
+    editors.some(({ node }) => [...actorsIn(node)].some(actor => upgraders.has(actor)))
+  const isNewUpgrade = (actor: string): boolean =>
+    upgraders.has(actor) &&
+    (isUpgraded || (!isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))))
+  const upgrades = sides
+    .filter(
+      side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade)
+    )
+    .map(({ node }) => ({ node: onlyBy(isNewUpgrade, node), seen: nothing, removed: nothing }))
+  // Where all have just these edits, they also have the same snapshots, and their note on them
+  // stays as it is.
+  const isSame = editors.every(
+    ({ node }) => node.values.length === edits.length && edits.every(edit => hasDot(node, edit))
+  )
+  const snapshots = editors
+    .flatMap(({ node: entry, seen }) =>
+      (isSame ? [entry] : snapshotsOf(entry)).map(node => ({
+        node,
+        seen,
+        removed: removedInside(node, upgraders) ?? seen
+      }))
+    )
+    .filter(isEditor)
+  const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
+  if (isSame || edits.length < 2 || !hasAllRemovalNotes(merged, upgraders)) return merged
+  // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the
+  // writer had.
+  const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
+  const snapshotOf = (edit: Dotted): DotNode => {
+    const own = snapshots.filter(({ node }) => hasDot(node, edit))
+    return plus({ ...mergedChildren(own, upgraders), values: [edit] }, upgraded)
+  }
+  return withSnapshots(merged, edits.map(snapshotOf))
+}
+
+function onlyBy(isAuthor: (actor: string) => boolean, node: DotNode): DotNode {
+  return {
+    ...withEachChild(node, child => onlyBy(isAuthor, child)),
+    values: node.values.filter(([actor]) => isAuthor(actor))
+  }
+}
+
+function mergedValues(
+  name: string,
+  sides: readonly Side[],
+  upgraders: Upgraders
+): readonly Dotted[] {
+  if (name === '#') return lastCounts(sides.flatMap(({ node }) => node.values))
+  // What an upgrade has replaced stays, since that upgrade may yet lose to another.
+  const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
+    name === '=' &&
+    value[0] !== '' &&
+    hasSeen(removed, value) &&
+    node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
+  return staying(sides, hasReplaced)
+}
+
+/** The latest value of each actor, of those that no side has dropped. */
+function staying(
+  sides: readonly Side[],
+  drops: (side: Side, value: Dotted) => boolean
+): readonly Dotted[] {
+  const all = new Set(sides.flatMap(({ node }) => node.values))
+  const remaining = [...all].filter(
+    value => !sides.some(side => !hasDot(side.node, value) && drops(side, value))
+  )
+  return [...new Map(remaining.sort(byTime).map(value => [value[0], value])).values()]
+}
+
+/** The last state of each count, less those that are in a sum of retired actors. */
+export function lastCounts(all: readonly Dotted[]): readonly Dotted[] {
+  const inOrder = all.toSorted((a, b) => a[1] - b[1] || byTime(a, b))
+  return withoutSummed([
+    ...new Map(inOrder.map(value => [`${value[0]} ${value[2]}`, value])).values()
+  ])
+}

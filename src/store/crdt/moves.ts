@@ -1,0 +1,133 @@
+/**
+ * A move is a put and a delete of the same value under the same id or key, by one page, in either
+ * order. What the app cannot see of the value goes along: its counts (`known-counts.ts`), and the
+ * fields of other versions (`unknown-fields.ts`).
+ *
+ * A put that comes first may be a new value as well. So it takes nothing, and the delete *amends*
+ * the new entry with one more write.
+ */
+import { movingMsMax } from '../../dynamo/core/limits.ts'
+import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
+import type { EditWriter } from './actors.ts'
+import { withActorsListed } from './carried-counts.ts'
+import { editedKey } from './edited-key.ts'
+import { childOf, emptyNode, isEntry, withChildren, type DotStore } from './dot-store.ts'
+import { edited, trial } from './edit.ts'
+
+/** The entry that is being read or written. */
+export interface Site {
+  readonly list: string
+  readonly id: string
+  nowMs(): number
+  /** Has the entry written again. */
+  amend(amendment: Amendment): void
+}
+
+/** Where a node is. */
+export interface Place {
+  readonly list: string
+  readonly id: string
+  /** The entry, and the names that lead to the node. */
+  readonly path: string
+  /** Those names alone. */
+  readonly names: readonly string[]
+  /** The innermost key of a map above the node, or else the entry's id. */
+  readonly key: string
+  /** The innermost field below that key. */
+  readonly field: string
+  /** The last edits of that key. An entry's id has none. */
+  readonly keyEdits: readonly Dotted[]
+  /**
+   * Counts keep their actors while they stay in one home. A new entry has no actors of its own yet,
+   * so the same field of all entries is one home. A new key comes into an entry that has some.
+   */
+  readonly home: string
+}
+
+export interface Amendment {
+  readonly place: Place
+  /** The version that the entry must have at least. */
+  readonly version?: number | undefined
+  /**
+   * Returns `undefined` if the node is not the one that was moved, and the node itself if it lacks
+   * nothing. Adds the counts that it brings in to `carried`.
+   */
+  change(node: DotNode, edit: Edit, carried: Dotted[]): DotNode | undefined
+}
+
+export function topOf({ list, id }: Site): Place {
+  const path = JSON.stringify([list, id])
+  return { list, id, path, names: [], key: id, field: '', keyEdits: [], home: '' }
+}
+
+export function below(place: Place, name: string, node: DotNode): Place {
+  const step = `${name.length} ${name}`
+  const [path, names] = [place.path + step, [...place.names, name]]
+  return isEntry(name)
+    ? { ...place, path, names, key: name.slice(1), field: '', keyEdits: node.values, home: path }
+    : { ...place, path, names, field: name, home: place.home + step }
+}
+
+export function collectionOf({ list }: Place): string | undefined {
+  return list.split(':')[0]
+}
+
+export function isFieldOrKey(name: string): boolean {
+  return name.startsWith('.') || isEntry(name)
+}
+
+/** Ada has bought the milk and deleted it. Tomorrow's milk is another one. */
+export function isRecent(atMs: number | undefined, nowMs: number): boolean {
+  return atMs !== undefined && Math.abs(nowMs - atMs) < movingMsMax
+}
+
+/** The store with these amendments, as a part of this edit. */
+export function withAmendments(
+  store: DotStore,
+  amendments: readonly Amendment[],
+  edit: Edit
+): DotStore {
+  const carried: Dotted[] = []
+  let { root, version } = store
+  for (const amendment of amendments) {
+    const at = (node: DotNode, depth: number, inner: Edit): DotNode | undefined => {
+      const name = amendment.place.names[depth]
+      if (name === undefined) return amendment.change(node, inner, carried)
+      const child = childOf(node, name)
+      if (child === emptyNode) return undefined
+      const next = at(
+        child,
+        depth + 1,
+        isEntry(name) ? { ...inner, registerActor: undefined } : inner
+      )
+      if (next === undefined || next === child) return next && node
+      return withChildren(node, [[name, isEntry(name) ? editedKey(next, edit) : next]])
+    }
+    const changed = at(root, 0, edit)
+    if (changed !== undefined)
+      [root, version] = [changed, Math.max(version, amendment.version ?? 0)]
+  }
+  return root === store.root && version === store.version
+    ? store
+    : { version, root, seen: withActorsListed(store.seen, carried) }
+}
+
+/** The store after an edit that only amends it; `undefined` if it lacks nothing. */
+export function amended(
+  stored: DotStore,
+  amendments: readonly Amendment[],
+  writer: EditWriter
+): DotStore | undefined {
+  if (withAmendments(stored, amendments, trial) === stored) return undefined
+  let result = stored
+  const type: DataType<undefined> = {
+    needsDots: true,
+    read: () => undefined,
+    write: (_root, _value, edit) => (result = withAmendments(stored, amendments, edit)).root
+  }
+  return edited(type, stored, stored.version, undefined, writer, ({ root, seen }) => ({
+    root,
+    version: result.version,
+    seen: new Map([...result.seen, ...seen])
+  }))
+}

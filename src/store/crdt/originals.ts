@@ -1,0 +1,134 @@
+/**
+ * An upgrade is derived from the entry's *original*: all that was written before the entry had its
+ * version. An upgraded entry keeps the original in a note, and every merge adds to it what an older
+ * sibling or another original has. When that has changed it, a reader who has the application's
+ * `upgrade` makes the upgrade again. The new one wins over the others, and later edits stay on top
+ * of it (`upgrades.ts`).
+ *
+ * If the original of one sibling is unknown, then so is that of the merge, and the best of the
+ * stored upgrades counts.
+ */
+import type { DataType } from '../api/data-types.ts'
+import { aligned } from './alignment.ts'
+import {
+  childOf,
+  emptyNode,
+  leafOf,
+  storeOf,
+  textOfStore,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+import { mergeStores } from './merge.ts'
+import {
+  hashOf,
+  hasOutdatedUpgrade,
+  hasUpToDateUpgrade,
+  upgraded,
+  winnerOf,
+  withOneUpgrade
+} from './upgrades.ts'
+
+/** A larger original is not kept, so that its entry does not outgrow the limit on values. */
+const originalLengthMax = 65_536
+
+/** The original of an entry that was created in its version. */
+export const noOriginal: DotStore = { version: 0, seen: new Map(), root: emptyNode }
+
+/**
+ * The `original` with `value`, the result of the application's `upgrade`, written into it. It wins
+ * over the upgrades of `rival`.
+ */
+export function upgradeOf<Value>(
+  type: DataType<Value>,
+  original: DotStore,
+  value: Value,
+  version: number,
+  rival = noOriginal
+): DotStore {
+  const noted = withOriginal({ ...original, version }, original)
+  return upgraded(type, { ...noted, version: original.version }, value, version, rival)
+}
+
+/** The merge of these stores, with the merge of their originals. */
+export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
+  const store = mergeStores(stores)
+  const notes = childOf(store.root, '<').values
+  const hasCurrentUpgrade = (each: DotStore): boolean =>
+    each.version === store.version && each.root.children.has('<') && !hasOutdatedUpgrade(each)
+  if (notes.length === 0 || (notes.length === 1 && stores.every(hasCurrentUpgrade))) return store
+  const ofEach = stores.map(each => (each.version < store.version ? [each] : originalsIn(each)))
+  const originals = ofEach.flat().filter(({ version }) => version > 0)
+  // Originals of two versions have different units, and `upgrade` cannot lead from one to the
+  // other.
+  if (
+    ofEach.some(each => each.length === 0) ||
+    new Set(originals.map(({ version }) => version)).size > 1
+  )
+    return withOriginal(store)
+  const original = aligned(store, mergeStores([noOriginal, ...originals]), originals)
+  const noted = withOriginal(store, original)
+  return hasOutdatedUpgrade(noted) ? noted : withOneUpgrade(noted, original)
+}
+
+/**
+ * The merge of these stores. If the upgrade that counts was not made of its original, `upgrade`
+ * makes it again, to win over `rival`.
+ *
+ * That takes a function which gives the same result for the same original. One that makes ids or
+ * reads the clock would change what people have since relied on, or double it. So the function is
+ * tried on an original whose result is known.
+ */
+export function mergeUpgraded(
+  stores: readonly DotStore[],
+  version: number,
+  upgrade: (original: DotStore, rival?: DotStore) => DotStore
+): DotStore {
+  const store = mergeWithOriginals(stores)
+  const [original] =
+    store.version === version && hasOutdatedUpgrade(store) ? originalsIn(store) : []
+  if (original === undefined) return store
+  try {
+    const again = upgrade(original, store)
+    const known = stores.find(each => each.version === version && hasUpToDateUpgrade(each)) ?? again
+    const isRepeatable = originalsIn(known).every(
+      each => winnerOf(upgrade(each)) === winnerOf(known)
+    )
+    return isRepeatable || winnerOf(store) === undefined
+      ? mergeWithOriginals([...stores, again])
+      : withOriginal(store)
+  } catch {
+    // A late edit that the function cannot take must not make the entry unreadable. The stored
+    // upgrade counts.
+    return store
+  }
+}
+
+/**
+ * The store with the note on this original, or with none. A note has the version of its store as
+ * counter, and that of the original as time.
+ */
+export function withOriginal(store: DotStore, original?: DotStore): DotStore {
+  const text =
+    original &&
+    textOfStore({
+      ...original,
+      root: withChildren(original.root, [
+        ['<', emptyNode],
+        ['~', emptyNode]
+      ])
+    })
+  const note =
+    text === undefined || text.length > originalLengthMax
+      ? emptyNode
+      : leafOf([`^${hashOf(text).slice(0, 8)}`, store.version, original?.version ?? 0, text])
+  return { ...store, root: withChildren(store.root, [['<', note]]) }
+}
+
+/**
+ * A page of commit 817c4ac leaves several notes when it merges, and one of an earlier version when
+ * it upgrades.
+ */
+export function originalsIn({ root, version }: DotStore): readonly DotStore[] {
+  return childOf(root, '<').values.flatMap(note => (note[1] === version ? storeOf(note[3]) : []))
+}

@@ -1,0 +1,24 @@
+/** Tells whether an edit of an old copy would undo what others have done since. */
+import type { DotNode } from '../api/data-types.ts'
+import { childOf, emptyNode, isEntry, latest } from './dot-store.ts'
+import { isFieldOrKey } from './moves.ts'
+
+/**
+ * True if merging `own`, which was made of `base`, into `theirs` would bring back a key that they
+ * have removed, or replace an object or array in a register that they have changed. Such a value has
+ * parts that the edit has only copied from `base`. A text, a number or a flag has none, so the later
+ * edit rightly wins. Counts and sets lose nothing.
+ */
+export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolean {
+  const [was, is, their] = [base, own, theirs].map(node => latest(childOf(node, '=').values))
+  const isChangedByBoth = is?.[3] !== was?.[3] && their?.[3] !== was?.[3] && their?.[3] !== is?.[3]
+  const hasParts = is !== undefined && /^[[{]/.test(is[3])
+  if (isChangedByBoth && hasParts && their !== undefined && their[2] <= is[2]) return true
+  return [...own.children].some(([name, child]) => {
+    if (!isFieldOrKey(name)) return false
+    const [old, other] = [childOf(base, name), childOf(theirs, name)]
+    if (!isEntry(name) || old === emptyNode) return overwrites(old, child, other)
+    const isEdited = String(old.values) !== String(child.values)
+    return isEdited && (other === emptyNode || overwrites(old, child, other))
+  })
+}

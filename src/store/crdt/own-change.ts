@@ -1,0 +1,120 @@
+/**
+ * What a device has changed itself in a value of a data type. A write carries the whole value, with
+ * the edits of all others. Its *own change* names the leaves that are the writer's doing, so that
+ * they can be rebased onto another value (`store-rebase.ts`). Neither step needs the app's types.
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { hasSeen } from './actors.ts'
+import {
+  childOf,
+  emptyNode,
+  hasDot,
+  isRemovable,
+  latest,
+  sumOf,
+  type DotStore
+} from './dot-store.ts'
+import { upgradersOf } from './upgrades.ts'
+
+export interface OwnChange {
+  /** The schema version of the value. */
+  readonly version: number
+  /** True if the device has added the entry. */
+  readonly isCreation: boolean
+  /** True if the device has given the entry another expiry. */
+  readonly setsExpiry: boolean
+  /**
+   * By the path of each changed leaf, oldest first. A register has the value that the device wrote.
+   * An element or a key has the dots of others that the device removed with it. A counter has the
+   * counts of others that the device moved into it (`carried-counts.ts`).
+   */
+  readonly leaves: ReadonlyMap<string, readonly Dotted[]>
+}
+
+export const isField = (name: string): boolean => name.startsWith('.')
+/**
+ * A leaf is a register, a counter, an element of a set or a key of a map. A key is one leaf with all
+ * that is below it, because its dot stands for its whole value (`snapshots.ts`).
+ */
+export const isLeaf = (name: string): boolean => name === '=' || name === '#' || isRemovable(name)
+/** A path is the names from the root down to a node, each as a line of JSON. */
+export const pathTo = (parent: string, name: string): string => `${parent}\n${JSON.stringify(name)}`
+/** True for the path of an element or a key. */
+export const isPathOfRemovable = (path: string): boolean =>
+  isRemovable(path.slice(path.lastIndexOf('\n') + 2))
+export const isActorOf = (device: string, actor: string): boolean =>
+  actor === device || actor.startsWith(`${device}.`)
+
+/**
+ * The leaves whose content this device has changed from `base` to `written`. A `put` states every
+ * leaf anew, and one that it leaves as it was is no change. `base` may also have concurrent edits.
+ */
+export function changedLeaves(
+  device: string,
+  base: DotStore | undefined,
+  written: DotStore
+): OwnChange['leaves'] {
+  const leaves = new Map<string, readonly Dotted[]>()
+  const upgraders = upgradersOf(written)
+  const isOwn = ([actor]: Dotted): boolean => isActorOf(device, actor)
+  const isOfOthers = (value: Dotted): boolean => !isOwn(value) && !upgraders.has(value[0])
+  const changeOf = (name: string, was: DotNode, is: DotNode): readonly Dotted[] | undefined => {
+    if (name === '=') return changedRegister(was, is)
+    const added = is.values.filter(value => !hasDot(was, value))
+    if (name === '#') return added.length > 0 ? added.filter(isOfOthers) : undefined
+    if (is.values.length > 0)
+      return added.some(isOwn) && contentOf(name, was) !== contentOf(name, is) ? [] : undefined
+    const removed = was.values.filter(value => hasSeen(written.seen, value))
+    return removed.length > 0 ? removed.filter(isOfOthers) : undefined
+  }
+  const visit = (was: DotNode, is: DotNode, path: string): void => {
+    for (const name of new Set([...was.children.keys(), ...is.children.keys()])) {
+      const [before, after] = [childOf(was, name), childOf(is, name)]
+      if (isField(name)) visit(before, after, pathTo(path, name))
+      const change = isLeaf(name) ? changeOf(name, before, after) : undefined
+      if (change !== undefined) leaves.set(pathTo(path, name), change)
+    }
+  }
+  visit(base?.root ?? emptyNode, written.root, '')
+  return leaves
+}
+
+/** Outside maps, a user's value of a register has no actor. That of an upgrade has one. */
+function changedRegister(was: DotNode, is: DotNode): readonly Dotted[] | undefined {
+  const [before, after] = [latest(was.values), latest(is.values)]
+  if (after?.[0] !== '') return undefined
+  return before === undefined || (after[2] > before[2] && after[3] !== before[3])
+    ? [after]
+    : undefined
+}
+
+/** What a reader sees of a node, without its dots, times and notes. */
+function contentOf(name: string, { values, children }: DotNode): string {
+  if (name === '=') return latest(values)?.[3] ?? ''
+  if (name === '#') return String(sumOf(values))
+  const below = [...children]
+    .filter(([child]) => isField(child) || isLeaf(child))
+    .map(([child, node]) => `${JSON.stringify(child)}:${contentOf(child, node)}`)
+  return `${values.length > 0}{${below.join()}}`
+}
+
+/** Both changes as one. Of the elements and keys that only `earlier` has, the last `earlierMax` stay. */
+export function squashed(earlier: OwnChange, later: OwnChange, earlierMax: number): OwnChange {
+  const untouched = [...earlier.leaves].filter(([path]) => !later.leaves.has(path))
+  const leaves = new Map(untouched)
+  for (const path of [...leaves.keys()].filter(isPathOfRemovable).slice(0, -earlierMax))
+    leaves.delete(path)
+  for (const [path, values] of later.leaves) {
+    const isReplaced = ([actor]: Dotted): boolean => values.some(([other]) => other === actor)
+    leaves.set(path, [
+      ...(earlier.leaves.get(path) ?? []).filter(old => !isReplaced(old)),
+      ...values
+    ])
+  }
+  return {
+    version: later.version,
+    isCreation: later.isCreation || earlier.isCreation,
+    setsExpiry: earlier.setsExpiry || later.setsExpiry,
+    leaves
+  }
+}

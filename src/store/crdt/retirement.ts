@@ -1,0 +1,130 @@
+/**
+ * Keeps the number of actors in a value bounded. Each start of a device begins a new actor
+ * (`actors.ts`), so a script that counts once a minute would fill its value in days. A device
+ * therefore *retires* its old actors.
+ *
+ * Their counts become one sum under the device's own name. In `seen`, that name has the time at
+ * which the last of them began, and it stands for all actors of the device that began until then.
+ *
+ * That is true only if the device has seen them all. A device that was restored from a backup has
+ * not seen the actors that it had after that backup, and would drop their counts. So a device
+ * retires actors only in a value that owners have, and never its newest ones. By then the missing
+ * edits have arrived. A refused write is missing for as long as the application leaves it waiting,
+ * so meanwhile many more actors stay unretired.
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { startTimesOf, isRetired, originOf, type Writer } from './actors.ts'
+import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
+import { noteOfRemovals, removalsOf } from './removals.ts'
+
+/**
+ * How many names of a device stay when nothing else is left of them. `sinceMin` is a time in
+ * seconds that is above every real counter.
+ */
+const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
+
+const earlierActorName = /^[\da-f]{16}$/
+
+interface StartTimes {
+  readonly device: string
+  readonly isSum: boolean
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+/** The store with the old actors of this device retired. */
+export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
+  const untilMs = startTimesOf(device, store.seen)[actorsMax]
+  return withFewIdleNames(
+    untilMs === undefined ? store : retiredUntil(store, device, untilMs),
+    device,
+    wallMs
+  )
+}
+
+/** The counts that no sum among them contains. */
+export function withoutSummed(counts: readonly Dotted[]): readonly Dotted[] {
+  const periods = counts.map(startTimesOfCount)
+  const sums = new Map<string, readonly StartTimes[]>()
+  for (const period of periods)
+    if (period.isSum) sums.set(period.device, [...(sums.get(period.device) ?? []), period])
+  const isSummed = (period: StartTimes): boolean =>
+    sums
+      .get(period.device)
+      ?.some(
+        sum => sum !== period && sum.fromMs <= period.fromMs && period.untilMs <= sum.untilMs
+      ) === true
+  return counts.filter((_count, index) => !isSummed(periods[index] as StartTimes))
+}
+
+/**
+ * When the actors of a count began. A sum says that by its time and its counter. It needs both,
+ * because a count that was removed with a map's key is in no later sum, and may come back.
+ */
+function startTimesOfCount([actor, counter, time]: Dotted): StartTimes {
+  const origin = originOf(actor)
+  if (origin === undefined) return { device: actor, isSum: true, fromMs: time, untilMs: counter }
+  return { device: origin.device, isSum: false, fromMs: origin.beganMs, untilMs: origin.beganMs }
+}
+
+function retiredUntil(store: DotStore, device: string, untilMs: number): DotStore {
+  const until = new Map([[device, untilMs]])
+  const summed = (counter: DotNode): DotNode => {
+    if (!counter.values.some(([actor]) => isRetired(actor, until))) return counter
+    const old = counter.values.filter(([actor]) => actor === device || isRetired(actor, until))
+    return leafOf(...counter.values.filter(value => !old.includes(value)), [
+      device,
+      untilMs,
+      Math.min(...old.map(count => startTimesOfCount(count).fromMs)),
+      JSON.stringify(sumOf(old))
+    ])
+  }
+  const shortened = (note: DotNode): DotNode => {
+    const removals = removalsOf(note)
+    for (const actor of [...removals.keys()].filter(each => isRetired(each, until))) {
+      removals.delete(actor)
+      removals.set(device, Math.max(removals.get(device) ?? 0, originOf(actor)?.beganMs ?? 0))
+    }
+    return noteOfRemovals(removals)
+  }
+  const below = (node: DotNode): DotNode =>
+    withEachChild(node, (child, name) =>
+      name === '#' ? summed(child) : name === '-' ? shortened(child) : below(child)
+    )
+  return {
+    version: store.version,
+    seen: new Map([...store.seen, ...until]),
+    root: below(store.root)
+  }
+}
+
+/**
+ * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an
+ * actor only if it finds that actor in `seen`. So the names that were last in use stay for a while,
+ * and many more of them where such a page has edited the value.
+ */
+function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
+  const untilMs = store.seen.get(device)
+  if (untilMs === undefined) return store
+  const [seen, present, until] = [
+    new Map(store.seen),
+    actorsIn(store.root),
+    new Map([[device, untilMs]])
+  ]
+  // A retired actor makes no more edits, so its counter is free to say since when nothing of it is
+  // left.
+  const idleSince = (counter: number): number =>
+    counter >= idle.sinceMin ? counter : Math.max(Math.floor(nowMs / 1000), idle.sinceMin)
+  const names = [...seen]
+    .filter(([actor]) => isRetired(actor, until) && !present.has(actor))
+    .map(([actor, counter]) => [actor, idleSince(counter)] as const)
+    .sort((a, b) => b[1] - a[1] || compare(b[0], a[0]))
+  const namesMax = [...seen.keys()].some(actor => earlierActorName.test(actor))
+    ? idle.namesBesideEarlierMax
+    : idle.namesMax
+  for (const [rank, [actor, since]] of names.entries()) {
+    if (rank < namesMax) seen.set(actor, since)
+    else seen.delete(actor)
+  }
+  return { ...store, seen }
+}

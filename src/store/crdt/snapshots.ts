@@ -1,0 +1,81 @@
+/**
+ * The *snapshot* of an edit is a map's entry as the writer of that edit left it. An entry with
+ * concurrent edits is the merge of their snapshots.
+ *
+ * Say that Ann and Bob both edit an entry, and a reader stores the merge. Then a removal by Cem
+ * arrives, who had seen only Ann's edit. It must take away what Ann's edit brought, and leave the
+ * entry as Bob left it. So until its next edit, the entry has a note from which each snapshot can
+ * be made again.
+ *
+ * The note says how each snapshot differs from the one before it, and the first from the merge.
+ * Concurrent edits mostly differ from each other in little, so that keeps the note small however
+ * many they are.
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import {
+  childOf,
+  emptyNode,
+  leafOf,
+  list,
+  nodeOf,
+  parsed,
+  plainOf,
+  withChildren,
+  withEachChild
+} from './dot-store.ts'
+
+/**
+ * One entry for each edit. Without a note that fits, as after a merge by a page of commit 817c4ac,
+ * it is the entry as a whole.
+ */
+export function snapshotsOf(entry: DotNode): readonly DotNode[] {
+  const [note] = childOf(entry, '?').values
+  const whole = withoutSnapshots(entry)
+  if (note === undefined) return [whole]
+  let snapshot = whole
+  const snapshots = list(parsed(note[3])).map(step => {
+    const [lacks, has] = list(step, 2)
+    return (snapshot = plus(minus(snapshot, nodeOf(lacks)), nodeOf(has)))
+  })
+  const edits = (nodes: readonly DotNode[]): string =>
+    String(nodes.flatMap(({ values }) => values.map(String)).sort())
+  return edits(snapshots) === edits([whole]) ? snapshots : [whole]
+}
+
+/** The merged entry with the note on these snapshots. */
+export function withSnapshots(merged: DotNode, snapshots: readonly DotNode[]): DotNode {
+  const steps = snapshots.map((snapshot, index) => {
+    const previous = snapshots[index - 1] ?? merged
+    return [minus(previous, snapshot), minus(snapshot, previous)].map(plainOf)
+  })
+  return withChildren(merged, [['?', leafOf(['', 0, 0, JSON.stringify(steps)])]])
+}
+
+export function withoutSnapshots(entry: DotNode): DotNode {
+  return entry.children.has('?') ? withChildren(entry, [['?', emptyNode]]) : entry
+}
+
+/** The values of both, each in its place. */
+export function plus(node: DotNode, more: DotNode): DotNode {
+  const children = [...more.children].map(
+    ([name, child]) => [name, plus(childOf(node, name), child)] as const
+  )
+  return {
+    ...withChildren(node, children),
+    values: [...unlike(node.values, more.values), ...more.values]
+  }
+}
+
+function minus(node: DotNode, less: DotNode): DotNode {
+  if (less === emptyNode) return node
+  if (less === node) return emptyNode
+  return {
+    ...withEachChild(node, (child, name) => minus(child, childOf(less, name))),
+    values: unlike(node.values, less.values)
+  }
+}
+
+function unlike(values: readonly Dotted[], others: readonly Dotted[]): readonly Dotted[] {
+  const texts = new Set(others.map(String))
+  return values.filter(value => !texts.has(String(value)))
+}

@@ -1,0 +1,160 @@
+/**
+ * Rebases a device's own change (`own-change.ts`) onto another value of the entry. It is the usual
+ * merge, restricted to the leaves that the device has changed.
+ *
+ * The edits keep their dots. Suppose that Ben's count arrives by his rebased write, and again inside
+ * Ada's value. Both have it under one dot, so the merge counts it once. And the result claims to have
+ * seen no further edit of others, so those edits still count when their own devices bring them.
+ */
+import type { DotNode, Dotted } from '../api/data-types.ts'
+import { hasSeen, originOf } from './actors.ts'
+import { actorOfAttempt } from './attempts.ts'
+import {
+  actorsIn,
+  childOf,
+  emptyNode,
+  hasDot,
+  leafOf,
+  sumOf,
+  withChildren,
+  byTime,
+  type DotStore
+} from './dot-store.ts'
+import { lastCounts, mergeStores } from './merge.ts'
+import { mergeWithOriginals, noOriginal, originalsIn, withOriginal } from './originals.ts'
+import {
+  isActorOf,
+  isField,
+  isLeaf,
+  isPathOfRemovable,
+  pathTo,
+  type OwnChange
+} from './own-change.ts'
+import { upgradersOf } from './upgrades.ts'
+
+export interface Rebase {
+  /** How the names of the device's actors begin. */
+  readonly device: string
+  readonly written: DotStore
+  readonly change: OwnChange
+  /**
+   * A `put` gives new dots also to the elements and keys that it leaves as they were. Those dots must
+   * stay if another device may have them: its value would remove the old dot, this value would remove
+   * the new one, and the element would be gone.
+   */
+  readonly keepsRestated: boolean
+}
+
+/** `undefined` if the change needs lost counts of others, or the app's `upgrade`. */
+export function rebasedStore(rebase: Rebase, onto: DotStore | undefined): DotStore | undefined {
+  const { written } = rebase
+  const { version } = written
+  if (onto === undefined) {
+    const empty = { version, seen: new Map<string, number>(), root: emptyNode }
+    return withChange(
+      rebase,
+      written.root.children.has('<') ? withOriginal(empty, noOriginal) : empty
+    )
+  }
+  const newer = onto.version > version ? onto : written
+  if (onto.version === version || !(newer.root.children.has('^') || newer.root.children.has('<')))
+    return withChange(rebase, { ...onto, version: newer.version })
+  // Readers upgrade an entry again whenever its original has changed (`originals.ts`).
+  if (newer === written) {
+    const raised = withOriginal({ ...onto, version }, onto)
+    const isUpgradable = raised.root.children.has('<') && !onto.root.children.has('^')
+    return isUpgradable ? withChange(rebase, raised) : undefined
+  }
+  const original = originalsIn(onto).find(each => each.version === version)
+  return original && withChange(rebase, original)
+}
+
+function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
+  const { device, written } = rebase
+  const merged = mergeStores([onto, written])
+  const visit = (theirs: DotNode, both: DotNode, parent: string): DotNode => {
+    const names = [...new Set([...theirs.children.keys(), ...both.children.keys()])]
+    const childAfter = (name: string): DotNode => {
+      const [was, is, path] = [childOf(theirs, name), childOf(both, name), pathTo(parent, name)]
+      if (isField(name)) return visit(was, is, path)
+      if (isLeaf(name)) return leafAfter(rebase, onto, { name, path, was, merged: is })
+      // The note that an upgrade's element was removed goes with that removal.
+      if (name.startsWith('!'))
+        return rebase.change.leaves.has(pathTo(parent, name.slice(1))) ? is : was
+      const stays = (note: Dotted): boolean =>
+        hasDot(was, note) || isActorOf(device, actorOfAttempt(note))
+      return name === '@' ? leafOf(...is.values.filter(stays)) : was
+    }
+    return withChildren(
+      emptyNode,
+      names.map(name => [name, childAfter(name)])
+    )
+  }
+  const root = visit(onto.root, merged.root, '')
+  if (isOverdrawn(root, onto.root, merged.root)) return undefined
+  // A key has brought along what another upgrade made of it, which would be converted twice.
+  const [known, actors] = [upgradersOf(onto), actorsIn(root)]
+  if ([...upgradersOf(written).keys()].some(actor => actors.has(actor) && !known.has(actor)))
+    return undefined
+  const own = [...merged.seen].filter(([actor]) => isActorOf(device, actor))
+  return mergeWithOriginals([
+    { version: onto.version, seen: new Map([...onto.seen, ...own]), root }
+  ])
+}
+
+interface MergedLeaf {
+  readonly name: string
+  readonly path: string
+  /** The leaf in the value that is rebased onto, and in its merge with the whole write. */
+  readonly was: DotNode
+  readonly merged: DotNode
+}
+
+function leafAfter(
+  { device, change, keepsRestated }: Rebase,
+  { seen }: DotStore,
+  { name, path, was, merged }: MergedLeaf
+): DotNode {
+  const noted = change.leaves.get(path)
+  if (name === '=') {
+    const inOrder = [...was.values, ...(noted ?? [])].sort(byTime)
+    return leafOf(...new Map(inOrder.map(value => [value[0], value])).values())
+  }
+  const own = merged.values.filter(([actor]) => isActorOf(device, actor))
+  const isTaken = noted !== undefined || (keepsRestated && own.some(dot => !hasSeen(seen, dot)))
+  if (!isTaken) return was
+  return name === '#' ? leafOf(...lastCounts([...was.values, ...own, ...(noted ?? [])])) : merged
+}
+
+/**
+ * The leaves of a change that remove what `onto` has never seen. A value cannot say that it has
+ * removed one dot of an actor without claiming that actor's other edits, so these cannot be rebased.
+ */
+export function unseenRemovals(
+  { leaves }: OwnChange,
+  { seen }: DotStore = noOriginal
+): OwnChange['leaves'] {
+  return new Map(
+    [...leaves].filter(
+      ([path, dots]) => isPathOfRemovable(path) && dots.some(dot => !hasSeen(seen, dot))
+    )
+  )
+}
+
+/** Ben has corrected 8 hours to 6, and the 8 are lost. His change alone would leave -2. */
+function isOverdrawn(rebased: DotNode, theirs: DotNode, merged: DotNode): boolean {
+  const countIn = (node: DotNode): number => sumOf(childOf(node, '#').values)
+  if (countIn(rebased) < 0 && countIn(theirs) >= 0 && countIn(merged) >= 0) return true
+  return [...rebased.children].some(
+    ([name, child]) =>
+      isField(name) && isOverdrawn(child, childOf(theirs, name), childOf(merged, name))
+  )
+}
+
+/** A delete forgets an entry's edits. So a later value that has seen none of them follows a delete. */
+export function wasDeletedBetween(earlier: DotStore, later: DotStore): boolean {
+  const editors = [...earlier.seen].filter(
+    ([actor, counter]) => counter > 0 && originOf(actor) !== undefined
+  )
+  return editors.length > 0 && !editors.some(([actor]) => hasSeen(later.seen, [actor, 1, 0, '']))
+}

@@ -1,0 +1,315 @@
+/**
+ * Lets an old page move an entry, or put it back, with the fields that it does not know. Ada sets a
+ * due date. Ben's tab reads only the title, and drags the card to another list. His `put` cannot
+ * state the date, so his page remembers it and adds it (`README.md`).
+ */
+import { unknownFieldsBytesMax } from '../../dynamo/core/limits.ts'
+import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
+import { moved } from './carried-counts.ts'
+import { CreatedParts, namesakesMax } from './created-parts.ts'
+import { editedKey } from './edited-key.ts'
+import {
+  childOf,
+  emptyNode,
+  isEntry,
+  isRemovable,
+  isSameJson,
+  latest,
+  leafOf,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+import {
+  below,
+  collectionOf,
+  isFieldOrKey,
+  isRecent,
+  topOf,
+  withAmendments,
+  type Amendment,
+  type Place,
+  type Site
+} from './moves.ts'
+
+type Type = DataType<unknown>
+
+/** What the format of one entry tells the memory, and asks of it. */
+export interface EntryFields {
+  note(store: DotStore, how: 'read' | 'delete'): void
+  /** False if nothing is known that a new entry under this id could take. */
+  mayCarry(): boolean
+  /** The store `after` an edit, in which what was moved or put back has all its fields. */
+  carriedInto(before: DotStore | undefined, after: DotStore, edit: Edit): DotStore
+}
+
+/** A record or a map, and where it is. */
+interface Part {
+  readonly type: Type
+  readonly place: Place
+  /** True if it was only created or removed along with a larger value. */
+  readonly isInner?: true
+}
+
+/** A part that has more than this page can read. */
+interface Source extends Part {
+  readonly node: DotNode
+  /** Only for a whole entry that is newer than this page. */
+  readonly version: number | undefined
+  /** When this page has removed it. */
+  readonly removedAtMs: number | undefined
+  readonly bytes: number
+}
+
+interface NewPart extends Part {
+  readonly site: Site
+  readonly atMs: number
+}
+
+export class UnknownFields {
+  /** By key or id, the latest last. */
+  readonly #sources = new Map<string, readonly Source[]>()
+  #bytes = 0
+  /** The parts that this page has created without a source. */
+  readonly #created = new CreatedParts<NewPart>()
+
+  of(site: Site, type: Type, ownVersion: number): EntryFields {
+    const top = (): Part => ({ type, place: topOf(site) })
+    return {
+      note: ({ root, version }, how) => {
+        const newer = version > ownVersion ? version : undefined
+        if (how === 'delete') this.#noteRemoved(top(), root, site.nowMs(), newer)
+        else if (newer !== undefined || this.#sources.has(site.id) || hasUnknown(type, root))
+          this.#remember(top(), root, newer, undefined)
+      },
+      mayCarry: () => this.#sources.has(site.id),
+      carriedInto: (before, after, edit) => {
+        if (before !== undefined)
+          eachLacking(top(), before.root, after.root, (part, node) =>
+            this.#noteRemoved(part, node, site.nowMs())
+          )
+        const amendments: Amendment[] = []
+        const add = (part: Part, node: DotNode): void => this.#noteNew(part, node, site, amendments)
+        if (before === undefined) add(top(), after.root)
+        else eachLacking(top(), after.root, before.root, add)
+        return withAmendments(after, amendments, edit)
+      }
+    }
+  }
+
+  /** This page has deleted all entries of the list. */
+  noteCleared(list: string, nowMs: number): void {
+    for (const source of [...this.#sources.values()].flat())
+      if (source.place.list === list && source.removedAtMs === undefined)
+        this.#noteRemoved(source, source.node, nowMs, source.version)
+  }
+
+  /** Finds the source of a new part, or else those of the parts in it. */
+  #noteNew(part: Part, node: DotNode, site: Site, amendments: Amendment[]): void {
+    if (part.type.shape === undefined) return
+    const { key, path } = part.place
+    const atMs = site.nowMs()
+    const source = (this.#sources.get(key) ?? [])
+      .filter(each => each.place.path === path || isRecent(each.removedAtMs, atMs))
+      .findLast(each => mayMove(each, part) && isEqual(each, node))
+    if (source !== undefined) return void amendments.push(amendmentOf(source, part))
+    this.#created.add({ ...part, site, atMs })
+    for (const [inner, child] of partsIn(part, node)) this.#noteNew(inner, child, site, amendments)
+  }
+
+  #noteRemoved(part: Part, node: DotNode, nowMs: number, version?: number): void {
+    const source = this.#remember(part, node, version, nowMs)
+    if (source === undefined) return
+    const targets = this.#created
+      .under(part.place.key)
+      .filter(
+        each =>
+          each.place.path !== part.place.path && isRecent(each.atMs, nowMs) && mayMove(part, each)
+      )
+    // Which of them equal the source shows only when they are read.
+    for (const target of targets) target.site.amend(amendmentOf(source, target))
+    for (const [inner, child] of partsIn(part, node)) this.#noteRemoved(inner, child, nowMs)
+  }
+
+  /** Returns the source, if the part is one. */
+  #remember(
+    part: Part,
+    node: DotNode,
+    version: number | undefined,
+    atMs: number | undefined
+  ): Source | undefined {
+    const { key, path } = part.place
+    const all = this.#sources.get(key) ?? []
+    // A screen may read a value once more while its delete is under way.
+    const removedAtMs = atMs ?? all.find(({ place }) => place.path === path)?.removedAtMs
+    const source =
+      part.type.shape !== undefined && (version !== undefined || hasUnknown(part.type, node))
+        ? { ...part, node, version, removedAtMs, bytes: bytesOf(node) }
+        : undefined
+    const others = all.filter(({ place }) => place.path !== path)
+    this.#set(key, source === undefined ? others : [...others, source].slice(-namesakesMax))
+    if (this.#bytes > unknownFieldsBytesMax)
+      for (const oldest of this.#sources.keys())
+        if (this.#bytes > unknownFieldsBytesMax / 2 && oldest !== key) this.#set(oldest, [])
+    return source
+  }
+
+  #set(key: string, sources: readonly Source[]): void {
+    for (const { bytes } of this.#sources.get(key) ?? []) this.#bytes -= bytes
+    for (const { bytes } of sources) this.#bytes += bytes
+    this.#sources.delete(key)
+    if (sources.length > 0) this.#sources.set(key, sources)
+  }
+}
+
+/** The fields and keys of a part that are records or maps themselves. */
+function* partsIn(part: Part, node: DotNode): Iterable<readonly [Part, DotNode]> {
+  for (const [name, child] of node.children) {
+    const type = part.type.typeAt?.(name)
+    if (type?.shape !== undefined)
+      yield [{ type, place: below(part.place, name, child), isInner: true }, child]
+  }
+}
+
+/** Calls `found` for each key of a map that is below `node`, and not below `other`. */
+function eachLacking(
+  part: Part,
+  node: DotNode,
+  other: DotNode,
+  found: (part: Part, node: DotNode) => void
+): void {
+  for (const [name, child] of node.children) {
+    const [type, rival] = [part.type.typeAt?.(name), childOf(other, name)]
+    if (type?.shape === undefined || rival === child) continue
+    const inner = { ...part, type, place: below(part.place, name, child) }
+    if (isEntry(name) && rival === emptyNode) found(inner, child)
+    else eachLacking(inner, child, rival, found)
+  }
+}
+
+function hasUnknown(type: Type, node: DotNode): boolean {
+  if (type.typeAt === undefined) return type.hides?.(node) === true
+  for (const [name, child] of node.children) {
+    const inner = type.typeAt(name)
+    if (inner === undefined ? isFieldOrKey(name) : hasUnknown(inner, child)) return true
+  }
+  return false
+}
+
+/**
+ * Another collection has other readers, and a program may have left a field out for that reason.
+ * And an equal part of two different values proves nothing: Cara's booking and Dan's may both have
+ * `contact: { by: 'phone' }`, with a number that this page cannot see.
+ */
+function mayMove(from: Part, to: Part): boolean {
+  const isOfOtherValue = from.isInner && (to.isInner ?? from.place.path === to.place.path)
+  return (
+    from.type.shape === to.type.shape &&
+    collectionOf(from.place) === collectionOf(to.place) &&
+    isOfOtherValue !== true
+  )
+}
+
+/** An id alone does not say that two values are the same: "table 7" has one guest after another. */
+function isEqual({ type, node: old }: Source, node: DotNode): boolean {
+  return isSameJson(type.read(old), type.read(node))
+}
+
+function amendmentOf(source: Source, { place }: Part): Amendment {
+  return {
+    place,
+    // Otherwise a new page would upgrade the entry a second time.
+    version: place.names.length === 0 ? source.version : undefined,
+    change: (node, edit, carried) =>
+      isEqual(source, node)
+        ? completed(source.type, node, {
+            old: source.node,
+            from: source.place,
+            to: place,
+            edit,
+            carried
+          })
+        : undefined
+  }
+}
+
+/** The node `old` on its way from one place to another. */
+interface Copying {
+  readonly old: DotNode
+  readonly from: Place
+  readonly to: Place
+  readonly edit: Edit
+  readonly carried: Dotted[]
+}
+
+function inside({ old, from, to, edit, carried }: Copying, name: string): Copying {
+  const child = childOf(old, name)
+  return {
+    old: child,
+    from: below(from, name, child),
+    to: below(to, name, child),
+    edit: isEntry(name) ? { ...edit, registerActor: undefined } : edit,
+    carried
+  }
+}
+
+/** The node with all that `type` cannot read of the old one. What the node has already stays. */
+function completed(type: Type, node: DotNode, copying: Copying): DotNode {
+  const { old, edit } = copying
+  if (type.typeAt === undefined) {
+    const isUnchanged =
+      type.hides?.(old) === true && !type.hides(node) && isSameJson(type.read(old), type.read(node))
+    const afterMs = (latest(childOf(node, '=').values)?.[2] ?? 0) + 1
+    return isUnchanged ? withChildren(node, [['=', registerOf(old, edit, afterMs)]]) : node
+  }
+  const changed = [...old.children.keys()].filter(isFieldOrKey).flatMap(name => {
+    const [inner, child] = [type.typeAt?.(name), childOf(node, name)]
+    if (child === emptyNode && (inner === undefined || !isEntry(name))) {
+      const added =
+        inner === undefined
+          ? copied(inside(copying, name))
+          : completed(inner, child, inside(copying, name))
+      return added.children.size === 0 ? [] : [[name, added] as const]
+    }
+    if (inner === undefined || child === emptyNode) return []
+    const next = completed(inner, child, inside(copying, name))
+    return next === child ? [] : [[name, isEntry(name) ? editedKey(next, edit) : next] as const]
+  })
+  return changed.length === 0 ? node : withChildren(node, changed)
+}
+
+/** The values below a node, as this edit writes them. Notes stay behind. */
+function copied(copying: Copying): DotNode {
+  const { old, from, to, edit, carried } = copying
+  const dot: Dotted = [edit.actor, edit.counter, 0, '0']
+  const copyOf = (name: string, child: DotNode): DotNode => {
+    if (name === '=') return registerOf(old, edit, 0)
+    if (name === '#') {
+      const counts = moved(child.values, from.home, to.home)
+      for (const count of counts) carried.push(count)
+      return leafOf(...counts)
+    }
+    if (name.startsWith('.')) return copied(inside(copying, name))
+    if (!isRemovable(name) || child.values.length === 0) return emptyNode
+    return { ...copied(inside(copying, name)), values: [dot] }
+  }
+  return withChildren(
+    emptyNode,
+    [...old.children].map(([name, child]) => [name, copyOf(name, child)])
+  )
+}
+
+/** It keeps its time, so that a concurrent edit of the field wins over an undo. */
+function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
+  const value = latest(childOf(old, '=').values)
+  if (value === undefined) return emptyNode
+  const [actor, counter] = edit.registerActor === undefined ? [edit.actor, edit.counter] : ['', 0]
+  return leafOf([actor, counter, Math.max(value[2], earliestMs), value[3]])
+}
+
+/** Roughly what a node takes in memory. */
+function bytesOf({ values, children }: DotNode): number {
+  let bytes = 100
+  for (const value of values) bytes += 100 + value[3].length
+  for (const child of children.values()) bytes += bytesOf(child)
+  return bytes
+}

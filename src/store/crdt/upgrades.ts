@@ -1,0 +1,397 @@
+/**
+ * An upgrade is no edit. Say that two offline devices both upgrade an entry from kilograms to
+ * grams, each from the value that it has. If both upgrades counted, a counter would be converted
+ * twice.
+ *
+ * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
+ * highest version wins, and among those the one from the latest value. A merge drops all that the
+ * others wrote. What people edited afterwards has their dots, and stays.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
+import { utf8 } from '../support/text.ts'
+import { hasSeen, isRetired, originOf } from './actors.ts'
+import {
+  actorsIn,
+  childOf,
+  compare,
+  count,
+  emptyNode,
+  isEntry,
+  isRemovable,
+  leafOf,
+  list,
+  pairs,
+  parsed,
+  sortedJson,
+  string,
+  sumOf,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { withRemovalsNoted } from './removals.ts'
+
+interface Upgrade {
+  /** Also the actor of the registers that it wrote outside maps. */
+  readonly name: string
+  readonly from: number
+  readonly to: number
+  /** Higher for an upgrade of a later value. */
+  readonly recency: number
+  /** Its actors, and those of the upgrades that it was built on. */
+  readonly actors: readonly string[]
+  /**
+   * The edits that it had seen. It is empty unless the upgrade, or one before it, replaced elements
+   * or keys.
+   */
+  readonly source: ReadonlyMap<string, number>
+}
+
+/** The recency of an upgrade by commit 817c4ac. */
+const recognisedRecency = Number.MAX_SAFE_INTEGER
+
+/** How many versions back an upgrade by commit 817c4ac is looked for. */
+const recognisedVersionsMax = 16
+
+/**
+ * The store with `value`, the result of the application's `upgrade`, written into it. It wins over
+ * the upgrades of `rival`.
+ */
+export function upgraded<Value>(
+  type: DataType<Value>,
+  stored: DotStore,
+  value: Value,
+  version: number,
+  rival: DotStore
+): DotStore {
+  const [earlier] = upgradesIn(stored)
+  const upgraders = upgradersOf(stored)
+  // What a losing upgrade has left in an edited entry is written again, so that it belongs to this
+  // upgrade from now on.
+  const isLeftOver = (actor: string): boolean =>
+    upgraders.has(actor) && earlier?.actors.includes(actor) !== true
+  const cleared = (node: DotNode): DotNode =>
+    withEachChild(node, (child, name) =>
+      name === '^' ? child : without(isLeftOver, cleared(child))
+    )
+  const base = cleared(stored.root)
+  const writtenBy = (actor: string, registerActor: string): DotNode =>
+    type.write(base, value, {
+      kind: 'upgrade',
+      actor,
+      counter: 1,
+      wallMs: 0,
+      isNew: false,
+      registerActor,
+      upgraders
+    })
+  const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
+  const actor = actorOf(stored.version, additions ?? [])
+  const name =
+    (originalOf(stored) ?? '^') +
+    hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
+  const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
+  const root = withRemovalsNoted({ ...stored, root: base }, writtenBy(actor, name), upgraders)
+  const seen = additions === undefined ? stored.seen : new Map(stored.seen).set(actor, 1)
+  const needsSource =
+    losesRemovables(base, root) || upgradesIn(stored).some(({ source }) => source.size > 0)
+  const source = new Map(
+    [...stored.seen].filter(
+      ([each]) => needsSource && !upgraders.has(each) && !isRetired(each, stored.seen)
+    )
+  )
+  const recency = Math.min(
+    Math.max(recencyOf(stored), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
+    recognisedRecency - 1
+  )
+  return withNote(
+    { version, seen, root },
+    { name, from: stored.version, to: version, recency, actors, source }
+  )
+}
+
+/**
+ * True if the store has an original, and the upgrade that counts was made of another. One by commit
+ * 817c4ac counts in any case.
+ */
+export function hasOutdatedUpgrade(store: DotStore): boolean {
+  return (
+    originalOf(store) !== undefined &&
+    upgradesIn(store)[0]?.recency !== recognisedRecency &&
+    !hasUpToDateUpgrade(store)
+  )
+}
+
+/** True if the store has an original, and the upgrade that counts was made of it. */
+export function hasUpToDateUpgrade(store: DotStore): boolean {
+  const original = originalOf(store)
+  return original !== undefined && winnerOf(store)?.startsWith(original) === true
+}
+
+/** The name of the upgrade that counts. It follows from the original and from the result. */
+export function winnerOf(store: DotStore): string | undefined {
+  return upgradesIn(store)[0]?.name
+}
+
+/**
+ * The name of the note on the original, with which the name of an upgrade that is made of it
+ * begins.
+ */
+function originalOf({ root }: DotStore): string | undefined {
+  return childOf(root, '<').values.find(([, , version]) => version > 0)?.[0]
+}
+
+function losesRemovables(before: DotNode, after: DotNode): boolean {
+  return [...before.children].some(
+    ([name, child]) =>
+      (isRemovable(name) && !after.children.has(name)) ||
+      losesRemovables(child, childOf(after, name))
+  )
+}
+
+/** For the actor of each upgrade in these stores, the version from which it began. */
+export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string, number> {
+  const all = stores.flatMap(upgradesIn).sort((a, b) => b.from - a.from)
+  return new Map(all.flatMap(({ actors, from }) => actors.map(actor => [actor, from])))
+}
+
+/**
+ * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote.
+ * None of them holds for what is in the `original` of which the winner was made, because there the
+ * winner has seen everything.
+ *
+ * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
+ * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner
+ *   had not. The originals are gone.
+ * - A register that a loser has converted in place keeps that value, if the winner had not seen the
+ *   edit that it was made of.
+ */
+export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
+  const upgrades = upgradesIn(store)
+  if (upgrades.length < 2) return store
+  const upgraders = upgradersOf(store)
+  const losesTo = (winner: Upgrade | undefined) => (actor: string) =>
+    upgraders.has(actor) && winner?.actors.includes(actor) !== true
+  const winnerSaw = original?.seen ?? upgrades[0]?.source ?? store.seen
+  const knewMore = upgrades.filter(({ source }) =>
+    [...source].some(([actor, counter]) => !hasSeen(winnerSaw, [actor, counter, 0, '']))
+  )
+  const keepsRemovables = new Set(knewMore.flatMap(({ actors }) => actors))
+  const withoutLosers = (node: DotNode, winner: Upgrade | undefined, madeOf: DotNode): DotNode =>
+    withEachChild(node, (child, name) => {
+      if (name === '^') return child
+      const hasLost = losesTo(winner)
+      if (name === '=')
+        return registerWithout(
+          hasLost,
+          child,
+          (value, rest) => madeOf === emptyNode && convertsUnseenEdit(upgrades, winner, value, rest)
+        )
+      const rest = without(
+        actor => hasLost(actor) && !(isRemovable(name) && keepsRemovables.has(actor)),
+        child
+      )
+      if (name === '#') return withoutOverdraft(upgrades, winner, rest, child, childOf(node, '%'))
+      const below = childOf(madeOf, name)
+      if (isEntry(name) && rest.values.length === 0) return emptyNode
+      if (!isEntry(name) || below !== emptyNode) return withoutLosers(rest, winner, below)
+      const authors = actorsIn(rest)
+      return withoutLosers(
+        rest,
+        upgrades.find(({ actors }) => actors.some(actor => authors.has(actor))),
+        below
+      )
+    })
+  const hasLost = losesTo(upgrades[0])
+  // A loser is not "seen": it counts again if a later upgrade was built on it.
+  return {
+    version: store.version,
+    seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
+    root: withoutLosers(store.root, upgrades[0], original?.root ?? emptyNode)
+  }
+}
+
+/**
+ * Say that Ann's upgrade fills a stock counter with 10, and she takes 8. Then Bob's upgrade wins,
+ * which fills it with 5. The counter would show -3, which nobody meant. So in that case the count
+ * that Ann saw stays in place of the winner's. The `note` is made in `data-types.ts`.
+ */
+function withoutOverdraft(
+  upgrades: readonly Upgrade[],
+  winner: Upgrade | undefined,
+  rest: DotNode,
+  all: DotNode,
+  note: DotNode
+): DotNode {
+  const [taken] = note.values
+  if (taken === undefined || taken[2] === 0 || winner === undefined) return rest
+  const [actor, json] = list(parsed(taken[3]), 2).map(string) as [string, string]
+  const isWinner = (each: string): boolean => winner.actors.includes(each)
+  const isRival = (each: string): boolean =>
+    upgrades.some(({ to, actors }) => to === winner.to && actors.includes(each))
+  const isTooLow =
+    !isWinner(actor) &&
+    isRival(actor) &&
+    all.values.some(([each]) => isRival(each)) &&
+    sumOf(rest.values.filter(([each]) => isWinner(each))) < taken[2]
+  return isTooLow ? leafOf(...without(isWinner, rest).values, [actor, 1, 0, json]) : rest
+}
+
+function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode {
+  return { ...node, values: node.values.filter(([actor]) => !isDropped(actor)) }
+}
+
+/**
+ * A register without the values of upgrades that have lost. An edit of a map's entry copies its
+ * registers, so those copies go too. But if nothing would be left, a value that has replaced an
+ * earlier one stays, or the user would see the default.
+ */
+function registerWithout(
+  hasLost: (actor: string) => boolean,
+  register: DotNode,
+  stays: (value: Dotted, rest: readonly Dotted[]) => boolean
+): DotNode {
+  const lost = register.values.filter(([actor]) => hasLost(actor))
+  const isCopy = ([actor, , timeMs, json]: Dotted): boolean =>
+    originOf(actor) !== undefined && lost.some(value => value[2] === timeMs && value[3] === json)
+  const rest = register.values.filter(value => !lost.includes(value) && !isCopy(value))
+  const mustStay = (value: Dotted): boolean =>
+    rest.length === 0 ? value[2] > 1 : stays(value, rest)
+  const staying = lost.filter(mustStay)
+  return rest.length === 0 && staying.length > 0 ? register : leafOf(...rest, ...staying)
+}
+
+/**
+ * An upgrade dates a register one millisecond after the value that it replaces, so the time tells
+ * which edit it has converted. Only an upgrade to the winner's version has the winner's units.
+ * Times up to that version are of values that no person wrote.
+ */
+function convertsUnseenEdit(
+  upgrades: readonly Upgrade[],
+  winner: Upgrade | undefined,
+  [actor, , timeMs]: Dotted,
+  rest: readonly Dotted[]
+): boolean {
+  if (winner === undefined || timeMs <= winner.to) return false
+  if (!upgrades.some(({ to, actors }) => to === winner.to && actors.includes(actor))) return false
+  const isConverted = rest.some(([other]) => other === winner.name)
+  return rest.every(([, , otherMs]) => otherMs < (isConverted ? timeMs : timeMs - 1))
+}
+
+/**
+ * Adds the note that commit 817c4ac did not write. Its upgrades are known by their actors, which
+ * are hashes of what they added. They win over others to the same version, because their registers
+ * cannot be told from those that people wrote.
+ */
+export function withUpgradesRecognised(store: DotStore): DotStore {
+  if (store.version < 2) return store
+  const known = upgradersOf(store)
+  const unknown = [...store.seen].filter(
+    ([actor, counter]) => counter === 1 && !known.has(actor) && originOf(actor) === undefined
+  )
+  if (unknown.length === 0) return store
+  const additions = additionsIn(store.root)
+  const versions = Array.from(
+    { length: Math.min(store.version - 1, recognisedVersionsMax) },
+    (_, back) => store.version - 1 - back
+  )
+  const found = unknown.flatMap(([actor]) => {
+    const from = versions.find(version => actorOf(version, additions.get(actor) ?? []) === actor)
+    return from === undefined ? [] : [{ actor, from }]
+  })
+  if (found.length === 0) return store
+  const own = found.map(({ actor }) => actor).sort()
+  const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
+  const from = Math.min(...found.map(upgrade => upgrade.from))
+  const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
+  return withNote(store, {
+    name,
+    from,
+    to: store.version,
+    recency: recognisedRecency,
+    actors,
+    source: new Map()
+  })
+}
+
+/**
+ * The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac,
+ * whose pages may upgrade too.
+ */
+function actorOf(from: number, additions: readonly unknown[]): string {
+  return hashOf(JSON.stringify([from, additions])).slice(0, 16)
+}
+
+/** The values of each actor, each inside pairs that spell its path. */
+function additionsIn(root: DotNode): ReadonlyMap<string, readonly unknown[]> {
+  const additions = new Map<string, unknown[]>()
+  const collect = ({ values, children }: DotNode, path: readonly string[]): void => {
+    for (const [actor, ...rest] of values) {
+      const own = additions.get(actor) ?? []
+      own.push(path.reduceRight<unknown>((inner, name) => [name, inner], ['upgrade', ...rest]))
+      additions.set(actor, own)
+    }
+    for (const [name, child] of children) collect(child, [...path, name])
+  }
+  collect(root, [])
+  return additions
+}
+
+/** The time of the latest register, plus one for each edit that has a dot. */
+function recencyOf({ root, seen }: DotStore): number {
+  const latestMs = (node: DotNode): number =>
+    [...node.children].reduce(
+      (most, [name, child]) =>
+        Math.max(
+          most,
+          name === '=' ? Math.max(...child.values.map(value => value[2])) : latestMs(child)
+        ),
+      0
+    )
+  const devices = new Set([...seen.keys()].map(actor => originOf(actor)?.device))
+  const edits = [...seen].reduce(
+    (sum, [actor, counter]) => (devices.has(actor) || isRetired(actor, seen) ? sum : sum + counter),
+    0
+  )
+  return latestMs(root) + edits
+}
+
+export function hashOf(text: string): string {
+  return toHex(sha256(utf8(text)))
+}
+
+function withNote(store: DotStore, { name, from, to, recency, actors, source }: Upgrade): DotStore {
+  const note: Dotted = [
+    name,
+    from,
+    recency,
+    JSON.stringify([
+      to,
+      actors.filter(actor => actor !== name),
+      [...source].sort(([a], [b]) => compare(a, b))
+    ])
+  ]
+  return {
+    ...store,
+    root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]])
+  }
+}
+
+/** The winner comes first. */
+function upgradesIn({ root }: DotStore): Upgrade[] {
+  return childOf(root, '^')
+    .values.map(([name, from, recency, json]): Upgrade => {
+      const [to, actors, source] = list(parsed(json), 3)
+      return {
+        name,
+        from,
+        to: count(to),
+        recency,
+        actors: [...list(actors).map(string), name],
+        source: new Map(pairs(source, count))
+      }
+    })
+    .sort((a, b) => b.to - a.to || b.recency - a.recency || compare(b.name, a.name))
+}

@@ -1,0 +1,36 @@
+/** Calls an app's `ticket` function, which may never answer. */
+import type { TicketSource } from '../../api/access.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+
+const answerMsMax = 30_000
+
+/**
+ * Calls a `ticket` function once, in the tab that has it. Rejects, and aborts the function's
+ * signal, after 30 seconds or when `stopped` aborts.
+ */
+export async function askInTime(
+  source: TicketSource,
+  peerId: string,
+  clock: Clock,
+  stopped: AbortSignal
+): Promise<unknown> {
+  if (stopped.aborted) throw new StoreError('ERR_ABORTED', 'the peer has stopped')
+  const [asking, over] = [new AbortController(), new AbortController()]
+  const late = Promise.withResolvers<never>()
+  const giveUp = (): void => {
+    late.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
+    asking.abort()
+  }
+  const cancel = clock.schedule(answerMsMax, giveUp)
+  stopped.addEventListener('abort', giveUp, { signal: over.signal })
+  try {
+    return await Promise.race([source({ peerId, signal: asking.signal }), late.promise])
+  } finally {
+    cancel()
+    over.abort()
+  }
+}
+
+/** How long a start waits for a fresh ticket if it has an earlier one to go on with. */
+export const startWaitMs = 500

@@ -1,0 +1,84 @@
+/** Checks what a ticket is to say, and signs it. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../../dynamo/core/limits.ts'
+import { hasLabels } from '../../../dynamo/core/members/grants.ts'
+import { issueTicket, roles, ticketBytesMax } from '../../../dynamo/core/members/ticket.ts'
+import type { Identity } from '../../../dynamo/ports/identity.ts'
+import { grantOf, limitsIn } from '../../support/grant-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { utf8 } from '../../support/text.ts'
+import { ticketText } from './ticket-text.ts'
+
+const clientTicketMsDefault = 3_600_000
+
+/** `options` are `TicketOptions`. Throws `ERR_OPTIONS`. */
+export function issuedTicket(
+  key: Identity,
+  options: unknown,
+  wallMs: number,
+  isPeerId: (text: string) => boolean
+): string {
+  const reader = new OptionReader('issueTicket options', options, [
+    'cluster',
+    'peerId',
+    'role',
+    'grants',
+    'limits',
+    'lifetimeMs',
+    'fitsOlderPages'
+  ])
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  const [pasted, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name =>
+    reader.get(name)
+  )
+  const peer = typeof pasted === 'string' ? pasted.trim() : pasted
+  const role = roles.find(each => each === named) ?? 'client'
+  const isClient = role === 'client'
+  need(role === named, `role must be one of ${roles.join(', ')}`)
+  need(reader.get('cluster') !== undefined, 'cluster is missing')
+  need(
+    typeof peer === 'string' && isPeerId(peer),
+    'peerId must be the whole id of the peer that asks'
+  )
+  need(
+    Array.isArray(grants) && grants.length <= grantsMax,
+    `grants must be an array of at most ${grantsMax}`
+  )
+  need(
+    isClient || reader.get('grants') === undefined,
+    'grants are for clients: other roles may read and write every key'
+  )
+  need(isClient || reader.get('limits') === undefined, 'limits are for clients')
+  const cluster = reader.text('cluster', '', nameBytesMax)
+  const lifetimeMs = reader.integer(
+    'lifetimeMs',
+    isClient ? clientTicketMsDefault : undefined,
+    1000,
+    isClient ? clientTicketMsMax : 2 ** 42
+  )
+  const fitsOlderPages = reader.boolean('fitsOlderPages', false)
+  reader.finish()
+  const checked = Array.from(grants as unknown[], grantOf)
+  const issuedMs = Math.floor(wallMs)
+  const terms = {
+    role,
+    grants: checked,
+    ...(hasLabels(checked) && !fitsOlderPages && { barsOlderPeers: true as const }),
+    limits: limitsIn(reader.get('limits')),
+    issuedMs,
+    expiresMs: lifetimeMs === undefined ? 0 : issuedMs + lifetimeMs
+  }
+  const ticket = issueTicket(cluster, peer as PeerId, [key], terms)
+  if (ticket.length > ticketBytesMax)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `A ticket has at most ${ticketBytesMax} bytes: shorten its grants.`
+    )
+  return ticketText({
+    ticket,
+    contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts')))
+  })
+}

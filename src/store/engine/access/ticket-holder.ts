@@ -1,0 +1,483 @@
+/**
+ * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of
+ * its time is left. The last one is stored, so a peer that starts offline knows its role and
+ * grants.
+ *
+ * Tabs that share the peer each have a `ticket` function, and their logins may differ. A valid
+ * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
+ * gets. `ticket-choice.ts` decides the other cases.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import {
+  grantsAdding,
+  grantsKey,
+  grantsList,
+  hasLabels,
+  keepsReading,
+  type Grant,
+  type Right
+} from '../../../dynamo/core/members/grants.ts'
+import { checkTicket, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'
+import { itemKey, listOfPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { Platform } from '../runtime/platform.ts'
+import { namedKey, namedList } from '../../support/key-names.ts'
+import { reasonOf, textOf, utf8 } from '../../support/text.ts'
+import type { TicketInfo } from '../../api/access.ts'
+import { lastRunKey } from '../disk/last-run-key.ts'
+import { askTabs, type TicketSources } from './ticket-sources.ts'
+import { startWaitMs, askInTime } from './ask-in-time.ts'
+import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
+import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
+import { atMost } from '../runtime/wait.ts'
+
+const ticketKey = metaKey('ticket')
+/** The pauses before a retry, the longest sleep, and the time until the servers know a ticket. */
+const ticketMs = { retry: 500, retryMax: 30_000, sleep: 86_400_000, spreading: 3000 } as const
+
+/** Without a ticket, a device refuses nothing by itself. */
+const everything = { prefix: new Uint8Array(), read: true, write: true }
+
+interface HeldTicket extends TicketParts {
+  readonly terms: TicketTerms
+}
+
+/** What the function of one tab gave. */
+type Answer =
+  | { readonly ticket: HeldTicket; readonly error?: never }
+  | { readonly ticket?: never; readonly error: unknown }
+
+interface Listener {
+  /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
+  renewed(ticket: Uint8Array, readsLess: boolean): void
+  failed(error: StoreError): void
+}
+
+export class TicketHolder {
+  held: HeldTicket | undefined
+  /**
+   * Fixed at the start, because the role decides what a peer owns. A device without a ticket starts
+   * as a client.
+   */
+  isClient = false
+  /** Counts the new tickets of this run. */
+  changes = 0
+  readonly #platform: Platform
+  readonly #options: CheckedPeerOptions
+  readonly #storage: Storage
+  readonly #peerId: PeerId
+  readonly #sources: TicketSources
+  /** The calls of `ticket` functions that are under way, by tab. A tab has one at a time. */
+  readonly #asking = new Map<string, Promise<Answer>>()
+  /** The tab whose login the peer goes by. It is asked first. */
+  #usualTab: string
+  /** Counts the tickets that were taken, also those that were held already. */
+  #taken = 0
+  /** The calls of `renew` are numbered: the last one, and the last whose ticket was taken. */
+  readonly #renewals = { begun: 0, taken: 0 }
+  readonly #stopped = new AbortController()
+  #hasStarted = false
+  #listener: Listener | undefined
+  #fetching: Promise<StoreError | undefined> | undefined
+  #doubtedAtMs = Number.NEGATIVE_INFINITY
+  #labelsChangedAtMs = Number.NEGATIVE_INFINITY
+  /** Tickets that were issued until then no longer count. */
+  #cutOffMs = -1
+  /** When the last cutoff led to a fetch, or will. */
+  #cutOffFetchMs = Number.NEGATIVE_INFINITY
+  #cancelCutOff: () => void = () => undefined
+  #pauseMs: number = ticketMs.retry
+  #cancel: () => void = () => undefined
+
+  constructor(
+    platform: Platform,
+    options: CheckedPeerOptions,
+    storage: Storage,
+    peerId: PeerId,
+    sources: TicketSources
+  ) {
+    this.#platform = platform
+    this.#options = options
+    this.#storage = storage
+    this.#peerId = peerId
+    this.#sources = sources
+    this.#usualTab = sources.ownTab
+  }
+
+  get info(): TicketInfo | undefined {
+    const terms = this.held?.terms
+    return (
+      terms && { role: terms.role, expiresAt: terms.expiresMs > 0 ? terms.expiresMs : undefined }
+    )
+  }
+
+  /** The grants under which this peer may read. */
+  get readGrants(): readonly Grant[] {
+    const terms = this.held?.terms
+    return terms?.role === 'client' ? terms.grants.filter(({ read }) => read) : [everything]
+  }
+
+  /** True while the ticket function is being retried. A device works offline meanwhile. */
+  get isAwaited(): boolean {
+    return this.#sources.hasFunction && (this.held === undefined || this.#leftMs <= 0)
+  }
+
+  /**
+   * @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a
+   * ticket
+   */
+  async load(isTakeover: boolean): Promise<void> {
+    const { ticket, durable, timeoutMs } = this.#options
+    try {
+      const [stored] = await this.#storage.read([ticketKey])
+      this.held = this.#checked(stored && textOf(stored))
+    } catch {
+      // There is none, or it is of another authority.
+    }
+    const waitMs = this.held === undefined ? timeoutMs : startWaitMs
+    // The other tabs cannot be asked yet. If this one has no login, they must not lose theirs.
+    const mayKeep = isTakeover && this.#sources.hasFunction && this.#isValid(this.held)
+    // Nor is the ticket due half a second later, when this tab's would replace it.
+    if (mayKeep) this.#pauseMs = 0
+    const fetching = mayKeep ? this.#ask(this.#usualTab).then(() => undefined) : this.#fetch()
+    const failure = await atMost(this.#platform.clock, waitMs, fetching)
+    if (typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable) {
+      this.stop()
+      throw failure ?? this.#failure('the ticket function did not answer in time')
+    }
+    this.isClient = (this.held?.terms.role ?? 'client') === 'client'
+    this.#hasStarted = true
+  }
+
+  /** Keeps the ticket fresh from now on. */
+  keep(listener: Listener): void {
+    this.#listener = listener
+    if (this.#fetching === undefined) this.#schedule()
+  }
+
+  /** Takes this tab's ticket, whatever it grants. If the tab gives none, the others may help. */
+  async renew(tab = this.#sources.ownTab): Promise<void> {
+    const before = this.held
+    const failure = await this.#outcomeOf(this.#takeFrom(tab), before)
+    if (failure !== undefined) throw failure
+  }
+
+  /** A tab has come, which may have a login that the others lack. */
+  async try(tab: string): Promise<void> {
+    const { ticket } = await this.#ask(tab)
+    if (ticket !== undefined && !this.#isValid(this.held)) await this.#fetch()
+  }
+
+  /**
+   * A peer refused this one. The ticket may have expired while this device slept or was offline.
+   */
+  doubt(): void {
+    const nowMs = this.#platform.clock.monotonicMs()
+    if (nowMs - this.#doubtedAtMs < ticketMs.retryMax) return
+    this.#doubtedAtMs = nowMs
+    void this.#fetch()
+  }
+
+  /**
+   * An operator has ended the tickets that were issued until `atMs`. The ticket function is asked
+   * until it gives a later one.
+   */
+  cutOff(atMs: number = this.held?.terms.issuedMs ?? 0): void {
+    const { clock } = this.#platform
+    if (atMs <= this.#cutOffMs || this.#stopped.signal.aborted) return
+    this.#cutOffMs = atMs
+    const nowMs = clock.monotonicMs()
+    if (this.#cutOffFetchMs > nowMs) return
+    // While the issuer's clock is behind the operator's, each new ticket is refused again.
+    this.#cutOffFetchMs = Math.max(nowMs, this.#cutOffFetchMs + ticketMs.retry)
+    this.#cancelCutOff()
+    this.#cancelCutOff = clock.schedule(this.#cutOffFetchMs - nowMs, () => void this.#fetchAnew())
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+    this.#cancelCutOff()
+    this.#cancel()
+  }
+
+  /**
+   * False for what the owners would refuse. `list` stands for reading the list with this prefix.
+   */
+  grants(right: Right | 'list', key: Uint8Array): boolean {
+    const terms = this.held?.terms
+    if (terms?.role !== 'client') return true
+    return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
+  }
+
+  /** True if the servers judge each write of this client by the app's model. */
+  get isChecked(): boolean {
+    const terms = this.held?.terms
+    return terms?.role === 'client' && hasLabels(terms.grants)
+  }
+
+  /** True while a server may still judge a write by the role that an earlier ticket has named. */
+  get hasNewLabels(): boolean {
+    return this.#platform.clock.monotonicMs() - this.#labelsChangedAtMs < ticketMs.spreading
+  }
+
+  /** Refuses what the owners would refuse, also offline. */
+  mustGrant(right: Right | 'list', key: Uint8Array): void {
+    if (this.grants(right, key)) return
+    if (right === 'write' && this.#grantsOnlyOwn(key))
+      throw new StoreError(
+        'ERR_FORBIDDEN',
+        `This user may write only own entries there, and ${namedKey(key)} is not one. A new ` +
+          'entry needs an id from ownId(user), and those of others need a role that writes all.'
+      )
+    const what =
+      right === 'list' ? `read ${namedList(listOfPrefix(key))}` : `${right} ${namedKey(key)}`
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      `The ticket of this peer has no grant to ${what}. ` +
+        'If the grants have changed, call renewTicket(). ' +
+        "With teams, check that the rules name this collection for the user's role."
+    )
+  }
+
+  /** Refuses a clear that would delete the holder's own entries, and then fail at another's. */
+  mustGrantClearing(list: Uint8Array): void {
+    if (!this.#grantsOnlyOwn(itemKey(list, Uint8Array.of(0)))) return
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'This user may delete only own entries there. Delete them by their ids.'
+    )
+  }
+
+  #grantsOnlyOwn(key: Uint8Array): boolean {
+    return !this.grants('write', key) && grantsAdding(this.held?.terms.grants ?? [], key)
+  }
+
+  /**
+   * Refuses a further watch of a peer that has so many. Past the default it is not refused, and
+   * polls.
+   */
+  mustAllowWatch(watches: number): void {
+    const most = this.held?.terms.limits?.watches
+    if (most !== undefined && watches >= most)
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        `The ticket of this peer allows ${most} watched keys and lists at a time. End one of them.`
+      )
+  }
+
+  #fetch(): Promise<StoreError | undefined> {
+    const before = this.held
+    this.#fetching ??= this.#outcomeOf(
+      this.#takeBest().finally(() => (this.#fetching = undefined)),
+      before
+    )
+    return this.#fetching
+  }
+
+  /** A fetch that is under way may have begun before the grants changed. */
+  async #fetchAnew(): Promise<void> {
+    await this.#fetching
+    await this.#fetch()
+  }
+
+  #outcomeOf(
+    taking: Promise<void>,
+    before: HeldTicket | undefined
+  ): Promise<StoreError | undefined> {
+    return taking.then(
+      () => this.#fetched(undefined, this.held !== before),
+      (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
+    )
+  }
+
+  async #takeFrom(tab: string): Promise<void> {
+    if (!this.#sources.tabs.includes(tab)) return this.#takeBest()
+    const number = ++this.#renewals.begun
+    // A call that is under way may have begun before the login.
+    await this.#asking.get(tab)
+    const answer = await this.#ask(tab)
+    if (answer.ticket === undefined) return this.#takeBest(new Map([[tab, answer]]))
+    if (number < this.#renewals.taken) return
+    this.#renewals.taken = number
+    this.#usualTab = tab
+    await this.#take(answer.ticket)
+  }
+
+  /** `answers` has those of the tabs that need not be asked again. */
+  async #takeBest(answers = new Map<string, Answer>()): Promise<void> {
+    const { tabs } = this.#sources
+    const usualTab = tabs.includes(this.#usualTab) ? this.#usualTab : (tabs[0] as string)
+    const taken = this.#taken
+    const isOver = (): boolean => this.#taken !== taken
+    // While the held ticket is valid, a slow usual tab gets as much time as if it were alone.
+    const mayDo = (tab: string, { ticket }: Answer): boolean =>
+      ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
+    await askTabs(
+      {
+        clock: this.#platform.clock,
+        sources: this.#sources,
+        ask: tab => this.#ask(tab),
+        isOver,
+        mayDo
+      },
+      usualTab,
+      answers
+    )
+    if (isOver()) return
+    const judged = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
+      ticket && { ...ticket, isValid: this.#isValid(ticket) }
+    const others = [...answers].flatMap(([tab, { ticket }]) =>
+      tab === usualTab ? [] : (judged(ticket) ?? [])
+    )
+    const best = nextBest(judged(this.held), judged(answers.get(usualTab)?.ticket), others)
+    if (best !== undefined) return this.#take(best)
+    const failed = [...answers.values()].find(({ ticket }) => ticket === undefined)
+    throw failed === undefined
+      ? new StoreError('ERR_ABORTED', 'the ticket function did not answer in time')
+      : failed.error
+  }
+
+  #ask(tab: string): Promise<Answer> {
+    const asking =
+      this.#asking.get(tab) ?? this.#answerOf(tab).finally(() => this.#asking.delete(tab))
+    this.#asking.set(tab, asking)
+    return asking
+  }
+
+  /** Takes the ticket at once if nothing is lost by that, however late it comes. */
+  async #answerOf(tab: string): Promise<Answer> {
+    const renewal = this.#renewals.taken
+    try {
+      const ticket = this.#checked(
+        await askInTime(
+          this.#sources.of(tab),
+          this.#peerId,
+          this.#platform.clock,
+          this.#stopped.signal
+        )
+      )
+      if (this.#hasStarted && this.isClient !== (ticket.terms.role === 'client'))
+        throw new StoreError(
+          'ERR_NOT_ADMITTED',
+          `its new role ${ticket.terms.role} needs a restart`
+        )
+      // An answer from before a sign-out in another tab must not undo that sign-out.
+      if (
+        renewal === this.#renewals.taken &&
+        this.#isValid(ticket) &&
+        rightsLost(this.held?.terms, ticket.terms) === 0
+      ) {
+        this.#usualTab = tab
+        await this.#take(ticket)
+      }
+      return { ticket }
+    } catch (error) {
+      return { error }
+    }
+  }
+
+  async #take(held: HeldTicket): Promise<void> {
+    this.#taken += 1
+    if (
+      this.#stopped.signal.aborted ||
+      (this.held !== undefined && ticketText(held) === ticketText(this.held))
+    )
+      return
+    const before = this.readGrants
+    if (this.held !== undefined && changesLabel(this.held.terms, held.terms))
+      this.#labelsChangedAtMs = this.#platform.clock.monotonicMs()
+    this.held = held
+    this.changes += 1
+    const readsLess = !keepsReading(before, this.readGrants)
+    this.#listener?.renewed(held.ticket, readsLess)
+    if (this.#listener !== undefined) this.#schedule()
+    const batch: StorageOperation[] = [
+      { type: 'put', key: ticketKey, value: utf8(ticketText(held)) }
+    ]
+    // That row would let the next page show what the earlier ticket could read. The leading tab
+    // writes a new one.
+    if (readsLess) batch.push({ type: 'delete', key: lastRunKey })
+    // Without the ticket's row, the next start waits for a ticket.
+    await this.#storage.write(batch).catch(() => undefined)
+  }
+
+  #fetched(failure: StoreError | undefined, isFresh = false): StoreError | undefined {
+    if (this.#stopped.signal.aborted) return failure
+    // If this clock is ahead, fresh tickets look expired, or nearly so.
+    const pauseMsMax =
+      failure === undefined ? Math.min(this.#leftMsAt(0) / 2, ticketMs.retryMax) : ticketMs.retryMax
+    const counts = (this.held?.terms.issuedMs ?? 0) > this.#cutOffMs
+    if (failure === undefined && counts && this.#leftMs > (isFresh ? pauseMsMax : 0))
+      this.#pauseMs = 0
+    else this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, ticketMs.retry), pauseMsMax)
+    if (failure !== undefined) this.#listener?.failed(failure)
+    if (this.#listener !== undefined) this.#schedule()
+    return failure
+  }
+
+  #isValid(ticket: HeldTicket | undefined): boolean {
+    if (ticket === undefined) return false
+    const { issuedMs, expiresMs } = ticket.terms
+    return (
+      issuedMs > this.#cutOffMs && (expiresMs === 0 || expiresMs > this.#platform.clock.wallMs())
+    )
+  }
+
+  get #leftMs(): number {
+    return this.#leftMsAt(this.#platform.clock.wallMs())
+  }
+
+  /** Never more than the whole lifetime, so a clock that is behind does no harm. */
+  #leftMsAt(wallMs: number): number {
+    const { expiresMs = 0, issuedMs = 0 } = this.held?.terms ?? {}
+    return expiresMs === 0 ? Number.POSITIVE_INFINITY : expiresMs - Math.max(issuedMs, wallMs)
+  }
+
+  #schedule(): void {
+    this.#cancel()
+    if (!this.#sources.hasFunction) return
+    const delayMs =
+      this.#pauseMs > 0
+        ? this.#pauseMs
+        : Math.min(Math.max(this.#leftMs / 2, ticketMs.retry), ticketMs.sleep)
+    this.#cancel = this.#platform.clock.schedule(delayMs, () => void this.#fetch())
+  }
+
+  #checked(text: unknown): HeldTicket {
+    const { cluster, authorities: keys } = this.#options
+    const parts = parseTicketText(text)
+    return {
+      ...parts,
+      terms: checkTicket(
+        parts.ticket,
+        this.#peerId,
+        { cluster, keys, hasAuthority: true },
+        this.#platform.verifier
+      )
+    }
+  }
+
+  #failure(why: string, cause?: unknown): StoreError {
+    const peerId = this.#peerId
+    return new StoreError(
+      'ERR_NOT_ADMITTED',
+      `The peer ${peerId} got no ticket: ${why.replace(/\.$/, '')}.`,
+      {
+        details: { peerId },
+        cause
+      }
+    )
+  }
+}
+
+/** A team that the user has joined does not count, because an earlier ticket grants nothing there. */
+function changesLabel(before: TicketTerms, after: TicketTerms): boolean {
+  const labelled = ({ grants }: TicketTerms): readonly (readonly [string, string])[] =>
+    grants.flatMap(({ prefix, label }) => (label ? [[toMapKey(prefix), toMapKey(label)]] : []))
+  const earlier = new Map(labelled(before))
+  return labelled(after).some(([prefix, label]) => (earlier.get(prefix) ?? label) !== label)
+}

@@ -1,0 +1,66 @@
+/**
+ * A ticket as applications pass it around: base64url. That of a replica or operator is followed by
+ * a dot and the key that seals contexts. This key never goes on the wire, so clients and visitors
+ * cannot forge a context that a replica would believe.
+ */
+import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { readTicket, termsOf, ticketBytesMax } from '../../../dynamo/core/members/ticket.ts'
+import { bareToken } from '../../../dynamo/core/text/pasted-text.ts'
+
+/** Room for comments and line breaks around the longest ticket. */
+const pastedLengthMax = 3 * ticketBytesMax
+/** The first byte of every ticket: field 1, a number. */
+const ROLE_TAG = 0x08
+
+export interface TicketParts {
+  readonly ticket: Uint8Array
+  readonly contextKey: Uint8Array | undefined
+}
+
+export function ticketText({ ticket, contextKey }: TicketParts): string {
+  return toBase64Url(ticket) + (contextKey === undefined ? '' : `.${toBase64Url(contextKey)}`)
+}
+
+/** Checks the form, not the signature. Throws `ERR_NOT_ADMITTED`. */
+export function parseTicketText(text: unknown): TicketParts {
+  const bare =
+    typeof text === 'string' && text.length <= pastedLengthMax ? bareToken(text) : undefined
+  const parts = bare !== undefined && bare.length <= 2 * ticketBytesMax ? bare.split('.') : []
+  const [ticket, contextKey] = parts.map(part => fromBase64Url(part))
+  const role = termsOf(ticket)?.role
+  const isWhole =
+    role === 'client' ? parts.length === 1 : parts.length === 2 && contextKey?.length === 32
+  if (ticket === undefined || role === undefined || !isWhole)
+    throw new StoreError(
+      'ERR_NOT_ADMITTED',
+      `This is not a ticket: ${flawOf(bare, ticket)}. ` +
+        'Pass the text that issueTicket or "dynamesh ticket" made.'
+    )
+  return { ticket, contextKey }
+}
+
+/** The text is not quoted: it may hold the key that seals contexts. */
+function flawOf(bare: string | undefined, ticket: Uint8Array | undefined): string {
+  if (bare === undefined) return 'it is no text, or far too long'
+  if (bare === '') return 'it is empty, or has only comments'
+  if (bare.startsWith('dynamesh-key-')) return 'it is the key of a cluster'
+  if (ticket !== undefined && hasLaterField(ticket))
+    return 'it is of a later format that needs a newer dynamesh, or has other text at its end'
+  return /[^\w.-]/.test(bare)
+    ? 'it has other text in it'
+    : 'it is cut short, changed, or has other text around it'
+}
+
+/**
+ * Tickets have no number for their format. A later one begins with its role as this one does, and
+ * has a field that is unknown here.
+ */
+function hasLaterField(ticket: Uint8Array): boolean {
+  try {
+    readTicket(ticket)
+    return false
+  } catch (error) {
+    return ticket[0] === ROLE_TAG && isStoreError(error) && error.message.endsWith('is unknown.')
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Keeps a client's outbox below the rates of its ticket, so that it sends nothing that the servers
+ * would only turn away.
+ */
+import { Allowance } from '../../../dynamo/core/allowance.ts'
+import { limitsOf, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'
+
+/** The rest is left for reads, watches and rooms. */
+const outboxShare = 0.75
+
+export class WritePace {
+  readonly #requests = new Allowance()
+  readonly #bytes = new Allowance()
+
+  /** The time until the next write may go; 0 for now. */
+  waitMs(terms: TicketTerms | undefined, nowMs: number): number {
+    if (terms?.role !== 'client') return 0
+    const { requestsPerSecond, writtenBytesPerSecond } = limitsOf(terms)
+    return Math.max(
+      this.#requests.waitMs(nowMs, outboxShare * requestsPerSecond),
+      this.#bytes.waitMs(nowMs, outboxShare * writtenBytesPerSecond)
+    )
+  }
+
+  sent(bytes: number): void {
+    this.#requests.use(1)
+    this.#bytes.use(bytes)
+  }
+}

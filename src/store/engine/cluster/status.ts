@@ -1,0 +1,160 @@
+/** What a running peer says of itself: its status, members, metrics and keys. Read-only. */
+import { backgroundRecordsPerSecondMax } from '../../../dynamo/core/limits.ts'
+import { isGone } from '../../../dynamo/core/members/member-status.ts'
+import type { Ring } from '../../../dynamo/core/ring/ring.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  valueBytes,
+  type StoredRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { recordHash } from '../../../dynamo/core/versions/record-hash.ts'
+import { partitionOfKey } from '../../../dynamo/protocol/partition/routing.ts'
+import type { MemberInfo } from '../../api/members.ts'
+import type { HintInfo, KeyInfo, PeerStatus } from '../../api/status.ts'
+import type { Describer } from '../driver/reporter.ts'
+import type { Run } from '../driver/run.ts'
+import { textOf } from '../../support/text.ts'
+import type { PlanParts } from './change-plan.ts'
+import { joinFailures, links } from './links.ts'
+import { memberInfo, memberOf, misconductOf, peerState } from './peer-view.ts'
+import { ringInfo } from './ring-view.ts'
+import type { CheckedListing } from '../input/call-input.ts'
+import type { storedCopies } from './stored-copies.ts'
+
+/** The writes in a device's outbox that it has accepted, and that no owner has yet. */
+export interface Unsent {
+  /** Their keys and bytes in each partition that has any. */
+  readonly byPartition: ReadonlyMap<number, Omit<HintInfo, 'target'>>
+  /** How many of their keys the replica lacks. */
+  readonly newKeys: number
+  /** In byte order. */
+  keysIn(listing: CheckedListing): readonly Uint8Array[]
+  onTop(key: Uint8Array, stored: StoredRecord): StoredRecord
+}
+
+/** The part of a status that a single run does not know. */
+interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
+  readonly phase: 'running' | 'storage-lost' | 'stopped'
+}
+
+const nothingMoves = { partitions: 0, partitionsDone: 0, bytes: 0, bytesDone: 0 } as const
+const noMoves = { give: nothingMoves, take: nothingMoves } as const
+
+export function statusOf(
+  run: Run,
+  unsent: Unsent,
+  { phase, startedEmpty, networkCut }: Life
+): PeerStatus {
+  const { ringPeer, network, storage, options, connectivity, tickets, protocol } = run
+  return {
+    peerId: ringPeer.self,
+    replicaId: protocol.replicaId,
+    cluster: options.cluster,
+    state: phase === 'running' ? peerState(ringPeer, connectivity) : phase,
+    refusal: connectivity.refusal,
+    ticket: tickets?.info,
+    addresses: network.addresses(),
+    connections: network.connections(),
+    links: links(ringPeer, network),
+    joinFailures: joinFailures(connectivity.addresses, network),
+    ...(options.relays.length > 0 && { relays: network.relays?.() ?? [] }),
+    storage: storage.status(),
+    keys: protocol.keys + unsent.newKeys,
+    hints: hintsOf(run, unsent),
+    ringDigest: ringPeer.ring().digest,
+    warnings: ringPeer.ring().warnings,
+    warningCodes: ringPeer.ring().warningCodes,
+    moves: ringPeer.member?.moves.progress ?? noMoves,
+    backgroundRecordsPerSecond: backgroundRate(ringPeer),
+    members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
+    misconduct: ringPeer.witness.reports.map(misconductOf),
+    settling: ringPeer.member?.settling.isUnderWay ?? false,
+    startedEmpty,
+    networkCut
+  }
+}
+
+/** An unsent write is owed to each owner of its key, as a hinted copy is owed to one. */
+function hintsOf({ ringPeer }: Run, unsent: Unsent): readonly HintInfo[] {
+  const hints = new Map<string, HintInfo>(
+    ringPeer.member?.hints.waiting().map(hint => [hint.target, hint])
+  )
+  for (const [partition, more] of unsent.byPartition) {
+    for (const target of ringPeer.ring().owners(partition)) {
+      const { count = 0, bytes = 0 } = hints.get(target) ?? {}
+      if (target !== ringPeer.self)
+        hints.set(target, { target, count: count + more.count, bytes: bytes + more.bytes })
+    }
+  }
+  return [...hints.values()]
+}
+
+export function membersOf({ ringPeer, network }: Run): readonly MemberInfo[] {
+  const connections = network.connections()
+  return ringPeer.view.all().map(record => memberInfo(ringPeer, record, connections))
+}
+
+export function ringOf({ ringPeer }: Run): Ring {
+  return ringPeer.ring()
+}
+
+/** The ring that serves requests while partitions move to the owners in {@link ringOf}. */
+export function servingRingOf({ ringPeer }: Run): Ring {
+  return ringPeer.rings().serving
+}
+
+/** A client has no background work, so nothing holds that work back. */
+function backgroundRate({ member }: Run['ringPeer']): number {
+  return member?.admission.recordsPerSecond ?? backgroundRecordsPerSecondMax
+}
+
+export function metricsOf({ metrics, ringPeer }: Run): Readonly<Record<string, number>> {
+  metrics.gauge('background.recordsPerSecond', backgroundRate(ringPeer))
+  return metrics.snapshot()
+}
+
+export function plannerOf({ ringPeer, options, storage }: Run): PlanParts {
+  return { ringPeer, cluster: options.cluster, bytes: storage.status().bytes }
+}
+
+/** The keys in this peer's replica and those with unsent writes, in byte order. */
+export async function* keysOf(
+  run: Run,
+  unsent: Unsent,
+  listing: CheckedListing,
+  ofReplica: typeof storedCopies | undefined
+): AsyncGenerator<KeyInfo, void, undefined> {
+  let left = listing.limit ?? Number.POSITIVE_INFINITY
+  const others = unsent.keysIn(listing)
+  const copies = ofReplica?.(run, listing, others) ?? others.map(key => [key, emptyRecord] as const)
+  for await (const [key, stored] of copies) {
+    const record = unsent.onTop(key, stored)
+    // A write may have been sent since the listing began.
+    if (record === emptyRecord) continue
+    yield keyInfo(run, key, record)
+    if (--left === 0) return
+  }
+}
+
+function keyInfo({ ringPeer }: Run, key: Uint8Array, record: StoredRecord): KeyInfo {
+  const ring = ringPeer.ring()
+  return {
+    key: key.slice(),
+    text: textOf(key),
+    siblings: maximalSiblings(record).length,
+    bytes: valueBytes(record),
+    owned: ring.isOwner(ringPeer.self, partitionOfKey(ring, key)),
+    deleted: isDeleted(record),
+    hash: recordHash(record)
+  }
+}
+
+export function describer({ ringPeer, network }: Pick<Run, 'ringPeer' | 'network'>): Describer {
+  return {
+    member: peer => memberOf(ringPeer, peer, network.connections()),
+    ring: () => ringInfo(ringPeer.ring()),
+    misconduct: misconductOf
+  }
+}

@@ -1,0 +1,30 @@
+/** Lists a member's replica for `peer.keys()`. */
+import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { emptyRecord, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { decodeRow, keyOfRow, rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { Run } from '../driver/run.ts'
+import { listedRows } from '../disk/earlier-releases/listed-rows.ts'
+import type { CheckedListing } from '../input/call-input.ts'
+
+/** The replica's copies, and in their places the `others`, with empty records where it has none. */
+export async function* storedCopies(
+  run: Run,
+  { prefix, after }: CheckedListing,
+  others: readonly Uint8Array[]
+): AsyncGenerator<readonly [Uint8Array, StoredRecord], void, undefined> {
+  const range = { prefix: rowKey(prefix), ...(after && { after: rowKey(after) }) }
+  let next = 0
+  for await (const row of listedRows(run.storage, range, damaged =>
+    run.protocol.damaged(damaged)
+  )) {
+    const key = keyOfRow(row.key)
+    for (
+      let other = others[next];
+      other !== undefined && compareBytes(other, key) <= 0;
+      other = others[++next]
+    )
+      if (compareBytes(other, key) < 0) yield [other, emptyRecord]
+    yield [key, decodeRow(row.value).record]
+  }
+  for (const other of others.slice(next)) yield [other, emptyRecord]
+}

@@ -1,0 +1,15 @@
+/** The rows of the key index and of the tombstone index that follow from a replica row. */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { StorageOperation, StorageRow } from '../../../dynamo/ports/storage.ts'
+import { indexRowOf } from '../../../dynamo/protocol/partition/index-rows.ts'
+import { tombstoneRowsOf } from '../../../dynamo/protocol/replica/tombstone-index.ts'
+
+/** A replica row that cannot be decoded counts as lost: it gets no index row. */
+export function derivedRowsOf(row: StorageRow): readonly StorageOperation[] {
+  try {
+    return [indexRowOf(row), ...tombstoneRowsOf(row)]
+  } catch (error) {
+    if (isStoreError(error)) return []
+    throw error
+  }
+}

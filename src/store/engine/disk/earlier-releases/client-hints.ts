@@ -1,0 +1,28 @@
+/** The hints of a client. Only 817c4ac made them, for its offline writes. */
+import { toMapKey } from '../../../../dynamo/core/bytes/bytes.ts'
+import { all, spawn } from '../../../../dynamo/protocol/machine/task.ts'
+import type { RingPeer } from '../../../../dynamo/protocol/ring-peer.ts'
+
+/** What this folder needs of a running peer. */
+export interface RunningPeer {
+  readonly ringPeer: RingPeer
+  readonly protocol: { readonly isClient: boolean }
+  readonly driver: { begin(step: () => void, failed: (error: Error) => void): void }
+}
+
+export function hintedKeys({ ringPeer }: RunningPeer): readonly Uint8Array[] {
+  const hints = [...(ringPeer.member?.hints.targets.values() ?? [])].flatMap(target => [
+    ...target.hints.values()
+  ])
+  return [...new Map(hints.map(({ key }) => [toMapKey(key), key])).values()]
+}
+
+/** Deletes the hints of these keys, and the copies that they stand for. */
+export function dropHints(
+  { ringPeer, driver }: RunningPeer,
+  keys: readonly Uint8Array[]
+): Promise<unknown> {
+  if (ringPeer.member === undefined) return Promise.resolve()
+  const dropAll = all(keys, key => ringPeer.hints.giveUp(key))
+  return new Promise((resolve, reject) => driver.begin(() => spawn(dropAll, resolve), reject))
+}

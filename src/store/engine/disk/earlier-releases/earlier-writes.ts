@@ -1,0 +1,63 @@
+/**
+ * Moves the offline writes that a client of 817c4ac stored into the outbox.
+ *
+ * They are copies in its replica, with hints for their owners. An owner that refuses a hint does
+ * not say why, so the write would be offered for ever. As an entry it keeps its request id, and so
+ * counts once even if an owner has it already.
+ */
+import { seenWritesMax, transferPageRows } from '../../../../dynamo/core/limits.ts'
+import { withoutDots } from '../../../../dynamo/core/versions/causal-context.ts'
+import { wallTimeMs } from '../../../../dynamo/core/versions/hybrid-clock.ts'
+import { maximalSiblings, type WholeRecord } from '../../../../dynamo/core/versions/record.ts'
+import { isRoomKey } from '../../../../dynamo/core/room-key.ts'
+import type { PutCall } from '../../../../dynamo/protocol/wire/messages.ts'
+import { dropHints, hintedKeys, type RunningPeer } from './client-hints.ts'
+
+interface AdoptingOutbox {
+  /** Resolves to true once the write is on the disk. */
+  adopt(
+    write: Pick<PutCall, 'key' | 'seen' | 'value' | 'request' | 'isUpdate' | 'expiresAtMs'>,
+    madeAtMs: number
+  ): Promise<boolean>
+}
+
+/** `copyOf` reads the replica. A key whose writes cannot be stored keeps its hints. */
+export async function adoptEarlierWrites(
+  run: RunningPeer,
+  outbox: AdoptingOutbox,
+  copyOf: (key: Uint8Array) => Promise<WholeRecord | undefined>
+): Promise<void> {
+  const keys = run.protocol.isClient ? hintedKeys(run) : []
+  const adopted = async (key: Uint8Array): Promise<readonly Uint8Array[]> => {
+    const copy = await copyOf(key)
+    return copy !== undefined && (isRoomKey(key) || (await adoptCopy(outbox, key, copy)))
+      ? [key]
+      : []
+  }
+  for (let first = 0; first < keys.length; first += transferPageRows)
+    await dropHints(
+      run,
+      (await Promise.all(keys.slice(first, first + transferPageRows).map(adopted))).flat()
+    )
+}
+
+async function adoptCopy(
+  outbox: AdoptingOutbox,
+  key: Uint8Array,
+  copy: WholeRecord
+): Promise<boolean> {
+  const siblings = maximalSiblings(copy)
+  const stored = siblings.map(({ dot, request, value, superseded, wallTime, expiresAtMs = 0 }) => {
+    // The copy's context covers all its siblings, and none of them has seen another.
+    const others = siblings.flatMap(other => (other.dot === dot ? [] : [other.dot]))
+    const seen = {
+      context: withoutDots(copy.context, others),
+      writes: superseded.slice(0, seenWritesMax)
+    }
+    return outbox.adopt(
+      { key, seen, value, request, isUpdate: false, expiresAtMs },
+      Math.max(wallTimeMs(wallTime), 1)
+    )
+  })
+  return !(await Promise.all(stored)).includes(false)
+}

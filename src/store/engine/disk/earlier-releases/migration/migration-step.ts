@@ -1,0 +1,61 @@
+/**
+ * What the migration needs to know about one earlier format, and how it reads many rows with little
+ * memory.
+ */
+import { scanPageBytes } from '../../../../../dynamo/core/limits.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageOperation,
+  StorageRow
+} from '../../../../../dynamo/ports/storage.ts'
+import { intactRows } from '../../intact-rows.ts'
+
+/** A browser converts and writes this many rows without holding its main thread for long. */
+const pageRowsMax = 128
+
+/** The way from one format to the next. It only reads: `migration.ts` does the writing. */
+export interface MigrationStep {
+  /**
+   * The rows that the next format has in addition, or in place of those with their keys. Of two
+   * with one key the later counts.
+   */
+  convert(storage: Storage): AsyncIterable<ConvertedPage>
+  /**
+   * Rows by which `formatOf` knows the earlier format, for a storage that may have lost them.
+   * `description` names its cluster.
+   */
+  marks(description: Uint8Array): readonly StorageOperation[]
+  /**
+   * The changes of meta rows after which `formatOf` finds the next format. They are the last write.
+   */
+  end(storage: Storage): Promise<readonly StorageOperation[]>
+}
+
+export interface ConvertedPage {
+  readonly rows: readonly StorageRow[]
+  /** Bytes of the old rows that they were made of. */
+  readonly readBytes: number
+}
+
+/** The undamaged rows of a range, in pages that are small in both rows and bytes. */
+export async function* pagesOf(
+  storage: Storage,
+  range: ScanRange,
+  damaged: (key: Uint8Array) => void = () => undefined
+): AsyncGenerator<readonly StorageRow[], void, undefined> {
+  let page: StorageRow[] = []
+  let bytes = 0
+  for await (const row of intactRows(storage, range, damaged)) {
+    bytes += row.key.length + row.value.length
+    if (page.push(row) < pageRowsMax && bytes < scanPageBytes) continue
+    yield page
+    page = []
+    bytes = 0
+  }
+  if (page.length > 0) yield page
+}
+
+export function bytesOf(rows: readonly StorageRow[]): number {
+  return rows.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0)
+}

@@ -1,0 +1,97 @@
+/**
+ * Tells the format of a storage's rows, and has them migrated if it is an earlier one. For current
+ * data that costs no more than a few keys in a read that a start makes anyway: the code of the
+ * migration is not loaded.
+ */
+import { Reader } from '../../../dynamo/core/bytes/codec.ts'
+import {
+  storedFormat,
+  unconvertedFormat,
+  unknownFormatError
+} from '../../../dynamo/core/stored-format.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import {
+  decodeNumber,
+  encodeNumber,
+  firstFormatSpareKey,
+  formatKey,
+  metaKey,
+  prefixes,
+  spareKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { dropEditRows } from './earlier-releases/edit-rows.ts'
+import { intactRows } from './intact-rows.ts'
+import type { MigrationOptions } from './earlier-releases/migration/migration.ts'
+import { rowMigration } from './earlier-releases/row-migration.ts'
+
+/** The rows by which {@link formatOf} decides, in the order in which it takes them. */
+export const formatKeys: readonly Uint8Array[] = [
+  formatKey,
+  firstFormatSpareKey('seed'),
+  firstFormatSpareKey('cluster'),
+  metaKey('seed'),
+  spareKey('seed')
+]
+
+/**
+ * Formats 1 and 2 do not store their number. The first is known by its spare rows, which a later
+ * release leaves alone until it migrates.
+ *
+ * @throws `ERR_STORE_VERSION` for a later format
+ */
+export async function formatOf(
+  storage: Storage,
+  rows: readonly (Uint8Array | 'damaged' | undefined)[]
+): Promise<number> {
+  const [number, firstSeed, firstCluster, ...seeds] = rows
+  const { location, recovered } = storage.status()
+  // A damaged number need not stop the start: a format that this version would misread has a higher
+  // label too.
+  const format = number instanceof Uint8Array ? decodeNumber(number) : 2
+  if (format > storedFormat) throw unknownFormatError(location, format)
+  if (firstSeed !== undefined || firstCluster !== undefined) return 1
+  const hasLostMetaRows = recovered > 0 && seeds.every(seed => seed === undefined)
+  if (hasLostMetaRows && (await beginsWithFirstFormat(storage))) return 1
+  return format
+}
+
+/** Converts the rows of an open storage, if `format` needs that. */
+export async function migrateFrom(
+  format: number,
+  storage: Storage,
+  options: MigrationOptions
+): Promise<void> {
+  if (format >= unconvertedFormat) return
+  const { migrate } = await rowMigration.load(storage.status().location)
+  await migrate(storage, format, options)
+}
+
+/**
+ * Drops the rows that are no longer used, and stores the current number. A storage that is full
+ * must still open, so a failure leaves that to the next start.
+ */
+export async function markFormat(format: number, storage: Storage): Promise<void> {
+  if (format >= storedFormat) return
+  await dropEditRows(storage)
+    .then(() => storage.write([{ type: 'put', key: formatKey, value: encodeNumber(storedFormat) }]))
+    .catch(() => undefined)
+}
+
+/**
+ * In the first format a replica row has its record in field 2, right after the epoch. Later that
+ * field is a number.
+ */
+async function beginsWithFirstFormat(storage: Storage): Promise<boolean> {
+  for await (const { value } of intactRows(
+    storage,
+    { prefix: prefixes.row, limit: 1 },
+    () => undefined
+  )) {
+    const reader = new Reader(value)
+    const [, , tag] = [reader.varint(), reader.varint(), reader.varint()]
+    return tag === RECORD_IN_FIELD_2
+  }
+  return false
+}
+
+const RECORD_IN_FIELD_2 = 0x12

@@ -1,0 +1,66 @@
+/**
+ * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows
+ * until it compacts them, which it may never do in parts of the storage that nobody writes to.
+ *
+ * Compaction starts after many rows were dropped and a quiet period has passed. It runs one key
+ * range at a time, and pauses three times as long as the last range took, so requests have the disk
+ * most of the time. An interrupted pass is made up after the next drop.
+ */
+import { reclaimAfterRows, reclaimStretchRows } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+
+/** Time without drops before compaction starts. */
+const quietMs = 5000
+/** Pause between ranges, as a multiple of the time that the last range took. */
+const restShare = 3
+
+export class SpaceReclaimer {
+  readonly #storage: Pick<Storage, 'reclaim'>
+  readonly #clock: Clock
+  /** Called when compaction is complete. */
+  readonly #done: () => void
+  #dropped = 0
+  #isRunning = false
+  #cancel: () => void = () => undefined
+
+  constructor(storage: Pick<Storage, 'reclaim'>, clock: Clock, done: () => void) {
+    this.#storage = storage
+    this.#clock = clock
+    this.#done = done
+  }
+
+  /** A row was deleted that will not be written again soon. */
+  dropped(): void {
+    if (this.#storage.reclaim === undefined) return
+    this.#dropped += 1
+    if (this.#dropped < reclaimAfterRows || this.#isRunning || this.#dropped % reclaimAfterRows > 0)
+      return
+    this.#cancel()
+    this.#cancel = this.#clock.schedule(quietMs, () => void this.#run())
+  }
+
+  stop(): void {
+    this.#cancel()
+  }
+
+  /** Compacts range by range. Gives up if the storage closes or fails. */
+  async #run(after?: Uint8Array): Promise<void> {
+    this.#isRunning = true
+    if (after === undefined) this.#dropped = 0
+    const sinceMs = this.#clock.monotonicMs()
+    try {
+      const next = await this.#storage.reclaim?.(after, reclaimStretchRows)
+      if (next === undefined) return this.#end()
+      const restMs = (this.#clock.monotonicMs() - sinceMs) * restShare
+      this.#cancel = this.#clock.schedule(restMs, () => void this.#run(next))
+    } catch {
+      this.#isRunning = false
+    }
+  }
+
+  #end(): void {
+    this.#isRunning = false
+    this.#done()
+  }
+}

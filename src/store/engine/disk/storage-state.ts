@@ -1,0 +1,527 @@
+/**
+ * A peer's persistent state: key pair, replica id, cluster, members, hints. It is loaded or created
+ * before the peer starts.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
+import {
+  decodeMember,
+  encodeMember,
+  type MemberRecord
+} from '../../../dynamo/core/members/member-record.ts'
+import { mendsMax } from '../../../dynamo/core/limits.ts'
+import { viewOf, type MembershipView } from '../../../dynamo/core/members/membership-view.ts'
+import { issueTicket } from '../../../dynamo/core/members/ticket.ts'
+import type { Identity } from '../../../dynamo/ports/identity.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { Storage, StorageOperation, StorageRow } from '../../../dynamo/ports/storage.ts'
+import { cutoffKey } from '../../../dynamo/protocol/access/cutoffs.ts'
+import { revocationKey } from '../../../dynamo/protocol/access/revocations.ts'
+import type { ClusterConfiguration } from '../../../dynamo/protocol/membership/hello.ts'
+import { contactKey } from '../../../dynamo/protocol/membership/contact-note.ts'
+import {
+  decodeNumber,
+  decodeRow,
+  encodeNumber,
+  epochLeaseKey,
+  expiryMark,
+  firstFormatSpareKey,
+  memberKey,
+  metaKey,
+  prefixes,
+  settledRingKey,
+  spareKey,
+  unreceivedKey,
+  unsharedKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { joinKey } from './remembered-join.ts'
+import { replicaIdKey } from '../../../dynamo/protocol/membership/membership.ts'
+import { mintingIdKey } from '../../../dynamo/protocol/membership/minting-id.ts'
+import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
+import { withShare } from './reserve-share.ts'
+import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
+import { distrustIndex, ensureIndexed, storedSums, type LoadDerivedRows } from './stored-index.ts'
+import type { StoredSums } from '../../../dynamo/protocol/partition/partition-sums.ts'
+import { utf8 } from '../../support/text.ts'
+import { replicasOption } from '../../../dynamo/core/ring/full-replication.ts'
+
+/** The in-memory state of a peer that lost its storage. */
+export interface RememberedPeer {
+  readonly seed: Uint8Array
+  readonly view: MembershipView
+}
+
+export interface LoadOptions {
+  readonly loadDerivedRows: LoadDerivedRows
+  /** The peer's in-memory state, when it reopens a lost or replaced storage. */
+  readonly remembered?: RememberedPeer | undefined
+  readonly recordOf?: ((bytes: Uint8Array) => MemberRecord) | undefined
+  /** The cluster's keys where it has a secret. @default none */
+  readonly issuers?: readonly Identity[]
+  /** If false, a storage that was used with a secret cannot be opened without one. @default true */
+  readonly mayBeUnguarded?: boolean
+  /** Is told how far a migration has got. @default none */
+  readonly logger?: Logger
+  /** Called for each step of a migration. @default none */
+  readonly advanced?: (() => void) | undefined
+}
+
+export interface StorageState {
+  /** True if the storage held no peer state. */
+  readonly isNew: boolean
+  /** 32 secret bytes of the peer's key. */
+  readonly seed: Uint8Array
+  readonly replica: ReplicaId
+  readonly view: MembershipView
+  readonly epochLease: number
+  readonly settledRing: string
+  readonly contactRow: Uint8Array | undefined
+  readonly unreceivedRow: Uint8Array | undefined
+  readonly unsharedRow: Uint8Array | undefined
+  readonly hintRows: readonly StorageRow[]
+  readonly revocationRows: readonly StorageRow[]
+  readonly cutoffRows: readonly StorageRow[]
+  /** The minting id that the last run saved for this one. */
+  readonly mintingId: Uint8Array | undefined
+  /** Storage keys of rows that were found damaged and left out. */
+  readonly damagedRows: readonly Uint8Array[]
+  readonly sums: StoredSums
+  /** False if no value with an expiry was ever stored here. */
+  readonly hasExpiries: boolean
+  /** The rows of key pair and cluster. */
+  readonly fixedRows: readonly StorageOperation[]
+}
+
+/** Meta row naming the cluster keys that issued the tickets in the stored member records. */
+const keysKey = metaKey('ticket-keys')
+const secretMissing =
+  'This storage belongs to a cluster that has a secret: ' +
+  'pass the same one (option secret), or its authority and a ticket. ' +
+  'To give the secret up for good, say open: true.'
+
+/** Irreplaceable values are stored in two rows each. A damaged row is restored from the other. */
+const seedKeys = twoKeys('seed')
+const clusterKeys = twoKeys('cluster')
+
+/**
+ * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster,
+ * durably. A storage that lost data gets a new replica id: it might otherwise mint the same dots
+ * twice. Rows that are damaged are left out: they count as lost. An empty replacement for a lost
+ * storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage
+ * gets its key pair restored. One of an earlier format is migrated first.
+ *
+ * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without room for a migration;
+ * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration;
+ * `ERR_RECORD_CORRUPT` when both rows of its key pair or its cluster are damaged, and `remembered`
+ * is not given
+ */
+export async function loadStorageState(
+  storage: Storage,
+  configuration: ClusterConfiguration,
+  random: Random,
+  {
+    loadDerivedRows,
+    remembered,
+    recordOf = decodeMember,
+    issuers = [],
+    mayBeUnguarded = true,
+    logger,
+    advanced
+  }: LoadOptions
+): Promise<StorageState> {
+  const damagedRows: Uint8Array[] = []
+  const found = (key: Uint8Array): void => {
+    if (damagedRows.length < mendsMax) damagedRows.push(key)
+  }
+  const made: StorageOperation[] = []
+  const description = utf8(
+    JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas])
+  )
+  const { format, ticketKeys, ...marks } = await loadMarks(storage)
+  await migrateFrom(format, storage, {
+    description,
+    checkCluster: stored => checkCluster(stored, configuration),
+    logger,
+    advanced
+  })
+  const seed = await loadTwice(storage, seedKeys, made, remembered?.seed)
+  const cluster = await loadTwice(storage, clusterKeys, made, remembered && description)
+  const { memory, made: minted } = await loadMemory(storage, random, found)
+  made.push(...minted)
+  const keepTwice = (keys: TwoKeys, value: Uint8Array): Uint8Array => {
+    made.push(...rowsOf(keys, value))
+    return value
+  }
+  checkCluster(cluster ?? keepTwice(clusterKeys, description), configuration)
+  const isNew = seed === undefined
+  const keptSeed = seed ?? keepTwice(seedKeys, remembered?.seed ?? random.bytes(32))
+  const members =
+    isNew && remembered !== undefined ? remembered.view : await loadView(storage, recordOf, found)
+  const newKeys = changedKeys(ticketKeys, configuration, mayBeUnguarded)
+  const view = newKeys === undefined ? members : withTickets(members, configuration, issuers)
+  if (newKeys !== undefined) made.push(newKeys)
+  if (newKeys !== undefined || isNew) made.push(...memberRows(view))
+  const state = {
+    isNew,
+    seed: keptSeed,
+    fixedRows: [...rowsOf(seedKeys, keptSeed), ...rowsOf(clusterKeys, cluster ?? description)],
+    ...memory,
+    ...marks,
+    view,
+    revocationRows: await loadNotes(storage, revocationKey(), configuration, found),
+    cutoffRows: await loadNotes(storage, cutoffKey(), configuration, found),
+    hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
+    damagedRows
+  }
+  if (storage.status().recovered > 0) made.push(...distrustIndex)
+  await writeAtStart(storage, made, isNew)
+  await markFormat(format, storage)
+  await ensureIndexed(storage, loadDerivedRows)
+  return { ...state, sums: await storedSums(storage) }
+}
+
+/** A storage that has become full must start again, but a new one must have room. */
+async function writeAtStart(
+  storage: Storage,
+  rows: readonly StorageOperation[],
+  isNew: boolean
+): Promise<void> {
+  if (rows.length > 0) await storage.write(isNew ? rows : withShare(rows))
+}
+
+/**
+ * The secret bytes of the storage's key pair. A new storage gets them now, durably, and nothing
+ * else is written.
+ */
+export async function ensureSeed(storage: Storage, random: Random): Promise<Uint8Array> {
+  // A later format is refused: it may keep its key pair elsewhere.
+  const { format } = await loadMarks(storage)
+  const stored = await loadTwice(
+    storage,
+    format === 1 ? [metaKey('seed'), firstFormatSpareKey('seed')] : seedKeys,
+    [],
+    undefined
+  )
+  if (stored !== undefined) return stored
+  const seed = random.bytes(32)
+  await storage.write(rowsOf(seedKeys, seed))
+  return seed
+}
+
+/**
+ * A peer that nobody let in belongs to no cluster: it may start again with another name, and with
+ * or without a secret.
+ */
+export async function forgetCluster(storage: Storage): Promise<void> {
+  await storage.write([...clusterKeys, keysKey, joinKey].map(key => ({ type: 'delete', key })))
+}
+
+/**
+ * Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own
+ * count.
+ */
+export async function someRows(storage: Storage, prefix: Uint8Array): Promise<number> {
+  let rows = 0
+  for await (const _row of storage.scan({ prefix, limit: 2 })) rows += 1
+  return rows
+}
+
+/** True if the replica is not empty, or may not be. */
+export async function hasCopies(storage: Storage, { hintRows }: StorageState): Promise<boolean> {
+  return hintRows.length > 0 || (await someRows(storage, prefixes.row).catch(() => 1)) > 0
+}
+
+/** Reads which peer a storage belongs to and how much it holds. Writes nothing. */
+export async function describeStorage(
+  storage: Storage,
+  peerIdOf: (seed: Uint8Array) => string
+): Promise<{
+  readonly peerId: string | undefined
+  readonly cluster: string | undefined
+  readonly keys: number
+  readonly hints: number
+}> {
+  const count = async (prefix: Uint8Array): Promise<number> => {
+    let rows = 0
+    for await (const _row of intactRows(storage, { prefix }, () => undefined)) rows += 1
+    return rows
+  }
+  // The spares come first: during a migration the cluster's own row has a notice for earlier
+  // releases.
+  const fixed = (name: string): Promise<Uint8Array | undefined> =>
+    firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
+  const [seed, cluster] = [await fixed('seed'), await fixed('cluster')]
+  const [name] = cluster === undefined ? [] : parseDescription(cluster)
+  return {
+    peerId: seed === undefined ? undefined : peerIdOf(seed),
+    cluster: typeof name === 'string' ? name : undefined,
+    keys: await count(prefixes.row),
+    hints: await count(prefixes.hint)
+  }
+}
+
+type TwoKeys = readonly [first: Uint8Array, second: Uint8Array]
+
+/** Far apart in the order of keys, so that one bad sector does not take both. */
+function twoKeys(name: string): TwoKeys {
+  return [metaKey(name), spareKey(name)]
+}
+
+function rowsOf(keys: TwoKeys, value: Uint8Array): readonly StorageOperation[] {
+  return keys.map(key => ({ type: 'put', key, value }))
+}
+
+/**
+ * Loads a value stored in two rows, or uses `remembered` if neither is readable. Adds rewrites of
+ * missing or damaged rows to `made`.
+ */
+async function loadTwice(
+  storage: Storage,
+  keys: TwoKeys,
+  made: StorageOperation[],
+  remembered: Uint8Array | undefined
+): Promise<Uint8Array | undefined> {
+  const rows = [
+    await readOrDamaged(storage, keys[0]),
+    await readOrDamaged(storage, keys[1])
+  ] as const
+  const isDamaged = rows.includes('damaged')
+  const value = rows.find(row => row instanceof Uint8Array) ?? (isDamaged ? remembered : undefined)
+  if (value === undefined && isDamaged) throw unknownPeerError(storage.status().location)
+  for (const [index, key] of keys.entries())
+    if (value !== undefined && !(rows[index] instanceof Uint8Array))
+      made.push({ type: 'put', key, value })
+  return value
+}
+
+function unknownPeerError(location: string): StoreError {
+  const message =
+    `The storage ${location} is damaged: ` +
+    'the rows that say which peer it belongs to cannot be read. Move it away and start again: ' +
+    'a new peer is filled from the other replicas.'
+  return new StoreError('ERR_RECORD_CORRUPT', message, { details: { location } })
+}
+
+type Memory = Pick<
+  StorageState,
+  'replica' | 'epochLease' | 'settledRing' | 'contactRow' | 'mintingId'
+>
+
+/** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
+async function loadMemory(
+  storage: Storage,
+  random: Random,
+  damaged: (key: Uint8Array) => void
+): Promise<{ readonly memory: Memory; readonly made: readonly StorageOperation[] }> {
+  const keys = [replicaIdKey, epochLeaseKey, settledRingKey, contactKey, mintingIdKey] as const
+  const rows = await Promise.all(keys.map(key => readOrDamaged(storage, key, damaged)))
+  const [replica, lease, settled, contact, mintingId] = rows
+  const isLost =
+    storage.status().recovered > 0 ||
+    replica === 'damaged' ||
+    lease === 'damaged' ||
+    settled === 'damaged'
+  const contactRow = unless(contact)
+  if (replica === undefined && !isLost) return newMemory(random, undefined, contactRow)
+  if (isLost || replica === undefined)
+    return newMemory(random, await firstEpochBehindCopies(storage, damaged), contactRow)
+  const memory: Memory = {
+    replica: textOf(replica) as ReplicaId,
+    epochLease: lease === undefined ? 1 : decodeNumber(lease),
+    settledRing: settled === undefined ? '' : textOf(settled),
+    contactRow,
+    // The original may have gone on minting dots under that id.
+    mintingId: storage.mayBeCopy?.() === true ? undefined : unless(mintingId)
+  }
+  return { memory, made: [] }
+}
+
+/** A new replica id. Its rows are durable before anything is written under it. */
+function newMemory(
+  random: Random,
+  firstEpoch: number | undefined,
+  contactRow: Uint8Array | undefined
+): { readonly memory: Memory; readonly made: readonly StorageOperation[] } {
+  const replica = toHex(random.bytes(8)) as ReplicaId
+  const epochLease = firstEpoch ?? anyEpoch(replica)
+  const made: readonly StorageOperation[] = [
+    { type: 'put', key: replicaIdKey, value: utf8(replica) },
+    { type: 'put', key: epochLeaseKey, value: encodeNumber(epochLease) }
+  ]
+  return {
+    memory: { replica, epochLease, settledRing: '', contactRow, mintingId: undefined },
+    made
+  }
+}
+
+/**
+ * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer
+ * recognises its own latest writes by epoch, whatever id they were minted under. So different
+ * storages must use different epochs.
+ */
+function anyEpoch(replica: ReplicaId): number {
+  return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1
+}
+
+/**
+ * Copies keep their epochs under the new replica id, so a re-created copy needs an epoch that none
+ * of them has.
+ */
+async function firstEpochBehindCopies(
+  storage: Storage,
+  damaged: (key: Uint8Array) => void
+): Promise<number> {
+  let most = 0
+  for await (const { value } of intactRows(storage, { prefix: prefixes.row }, damaged))
+    most = Math.max(most, epochOf(value))
+  return most + 1
+}
+
+/** The epoch of a stored copy; 0 when it cannot be decoded, which counts as lost. */
+function epochOf(value: Uint8Array): number {
+  try {
+    return decodeRow(value).epoch
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return 0
+  }
+}
+
+/** A row, or nothing where it is damaged. */
+function unless(row: Uint8Array | 'damaged' | undefined): Uint8Array | undefined {
+  return row === 'damaged' ? undefined : row
+}
+
+function checkCluster(stored: Uint8Array, configuration: ClusterConfiguration): void {
+  const [cluster, partitions, replicas] = parseDescription(stored)
+  if (
+    cluster === configuration.cluster &&
+    partitions === configuration.partitions &&
+    replicas === configuration.replicas
+  )
+    return
+  throw new StoreError(
+    'ERR_STORE_CLUSTER',
+    `This storage belongs to cluster ${JSON.stringify(cluster)} with ${String(partitions)} ` +
+      `partitions and ${replicasOption(Number(replicas))} replicas, ` +
+      `not to ${JSON.stringify(configuration.cluster)} with ${configuration.partitions} and ` +
+      `${replicasOption(configuration.replicas)}. Use another folder or database name.`
+  )
+}
+
+export function parseDescription(stored: Uint8Array): readonly unknown[] {
+  try {
+    const parsed: unknown = JSON.parse(textOf(stored))
+    return Array.isArray(parsed) ? parsed : []
+  } catch {
+    return []
+  }
+}
+
+/** What a few small rows say about the whole storage. */
+interface Marks extends Pick<StorageState, 'unreceivedRow' | 'unsharedRow'> {
+  readonly format: number
+  readonly ticketKeys: Uint8Array | undefined
+  readonly hasExpiries: boolean
+}
+
+async function loadMarks(storage: Storage): Promise<Marks> {
+  const keys = [keysKey, expiryMark.key, unreceivedKey, unsharedKey, ...formatKeys]
+  const damaged: Uint8Array[] = []
+  const values = await intactValues(storage, keys, key => void damaged.push(key))
+  const [ticketKeys, expiry, unreceived, unshared, ...formatRows] = keys.map((key, index) =>
+    damaged.includes(key) ? 'damaged' : values[index]
+  )
+  return {
+    format: await formatOf(storage, formatRows),
+    ticketKeys: unless(ticketKeys),
+    hasExpiries: expiry !== undefined,
+    unreceivedRow: unless(unreceived),
+    unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared
+  }
+}
+
+/** The row that names the cluster's keys, if they changed since the last run. */
+function changedKeys(
+  stored: Uint8Array | undefined,
+  configuration: ClusterConfiguration,
+  mayBeUnguarded: boolean
+): StorageOperation | undefined {
+  const keys = (configuration.keys ?? []).join(' ')
+  const before = textOf(stored ?? new Uint8Array())
+  if (keys === '' && before !== '' && !mayBeUnguarded)
+    throw new StoreError('ERR_SECRET_REQUIRED', secretMissing)
+  return keys === before ? undefined : { type: 'put', key: keysKey, value: utf8(keys) }
+}
+
+/** The ticket of a peer that knows the secret; `undefined` where there is none. */
+export function ownTicket(
+  cluster: string,
+  peer: PeerId,
+  issuers: readonly Identity[]
+): Uint8Array | undefined {
+  return issuers.length === 0 ? undefined : issueTicket(cluster, peer, issuers)
+}
+
+/**
+ * The stored members, with tickets reissued under the current keys. Otherwise members that have not
+ * restarted with a new secret would drop out of the ring until they do.
+ */
+function withTickets(
+  view: MembershipView,
+  { cluster, hasAuthority }: ClusterConfiguration,
+  issuers: readonly Identity[]
+): MembershipView {
+  if (hasAuthority === true) return view
+  return viewOf(
+    view.all().map(record => ({ ...record, ticket: ownTicket(cluster, record.issuer, issuers) }))
+  )
+}
+
+function memberRows(view: MembershipView | undefined): readonly StorageOperation[] {
+  return (view?.all() ?? []).map(member => ({
+    type: 'put',
+    key: memberKey(member.peerId),
+    value: encodeMember(member)
+  }))
+}
+
+/** An operator's notes about peers. An open cluster has none. */
+async function loadNotes(
+  storage: Storage,
+  prefix: Uint8Array,
+  { keys = [] }: ClusterConfiguration,
+  damaged: (key: Uint8Array) => void
+): Promise<readonly StorageRow[]> {
+  return keys.length === 0 ? [] : collect(intactRows(storage, { prefix }, damaged))
+}
+
+async function loadView(
+  storage: Storage,
+  recordOf: (bytes: Uint8Array) => MemberRecord,
+  damaged: (key: Uint8Array) => void
+): Promise<MembershipView> {
+  const records: MemberRecord[] = []
+  for await (const { value } of intactRows(storage, { prefix: prefixes.member }, damaged)) {
+    try {
+      records.push(recordOf(value))
+    } catch (error) {
+      // A member that cannot be read is learnt again from the others.
+      if (!isStoreError(error)) throw error
+    }
+  }
+  return viewOf(records)
+}
+
+async function collect(rows: AsyncIterable<StorageRow>): Promise<readonly StorageRow[]> {
+  const collected: StorageRow[] = []
+  for await (const row of rows) collected.push({ key: row.key.slice(), value: row.value.slice() })
+  return collected
+}
+
+function textOf(bytes: Uint8Array): string {
+  return decodeUtf8(bytes) ?? ''
+}

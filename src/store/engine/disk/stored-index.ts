@@ -1,0 +1,99 @@
+/**
+ * Builds the key index, one small row per key, for a storage that is new or lost data. It takes one
+ * pass over the replica rows, which a crash may interrupt.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { scanPageRows } from '../../../dynamo/core/limits.ts'
+import type { Storage, StorageOperation, StorageRow } from '../../../dynamo/ports/storage.ts'
+import type { StoredSums } from '../../../dynamo/protocol/partition/partition-sums.ts'
+import {
+  prefixes,
+  indexedKey,
+  indexedRow,
+  summedKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactRows, readOrDamaged } from './intact-rows.ts'
+import type { derivedRowsOf } from './derived-rows.ts'
+
+/**
+ * Marks the index as invalid. Must be in the same batch that records the data loss, because a crash
+ * may follow.
+ */
+export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({
+  type: 'delete',
+  key
+}))
+
+/** That function is part of a member's code, which a storage without copies does not need. */
+export type LoadDerivedRows = () => Promise<typeof derivedRowsOf>
+
+/** Makes sure that every replica row has its index row. */
+export async function ensureIndexed(storage: Storage, load: LoadDerivedRows): Promise<void> {
+  if (
+    (await readOrDamaged(storage, indexedKey)) instanceof Uint8Array &&
+    storage.status().recovered === 0
+  )
+    return
+  const writer = new PagedWriter(storage)
+  for (const operation of distrustIndex) await writer.add(operation)
+  for await (const { key } of intactRows(storage, { prefix: prefixes.index }, ignore))
+    await writer.add({ type: 'delete', key: key.slice() })
+  await writer.flush()
+  let rowsOf: typeof derivedRowsOf | undefined
+  for await (const row of intactRows(storage, { prefix: prefixes.row }, ignore)) {
+    rowsOf ??= await load()
+    for (const operation of rowsOf(row)) await writer.add(operation)
+  }
+  await writer.add(indexedRow)
+  await writer.flush()
+}
+
+/** Loads the stored partition sums. */
+export async function storedSums(storage: Storage): Promise<StoredSums> {
+  const damaged: Uint8Array[] = []
+  const rows: StorageRow[] = []
+  for await (const { key, value } of intactRows(storage, { prefix: prefixes.sum }, key =>
+    damaged.push(key)
+  ))
+    rows.push({ key: key.slice(), value: value.slice() })
+  return {
+    isComplete: (await readOrDamaged(storage, summedKey)) instanceof Uint8Array,
+    rows,
+    damaged
+  }
+}
+
+/**
+ * Writes many operations, a page at a time. On a disk that is full it writes no more: the index is
+ * built again at the next start.
+ */
+class PagedWriter {
+  readonly #storage: Storage
+  #operations: StorageOperation[] = []
+  #isFull = false
+
+  constructor(storage: Storage) {
+    this.#storage = storage
+  }
+
+  async add(operation: StorageOperation): Promise<void> {
+    if (this.#isFull) return
+    this.#operations.push(operation)
+    if (this.#operations.length >= scanPageRows) await this.flush()
+  }
+
+  async flush(): Promise<void> {
+    const operations = this.#operations
+    this.#operations = []
+    try {
+      if (operations.length > 0 && !this.#isFull) await this.#storage.write(operations)
+    } catch (error) {
+      if (!isStoreError(error) || error.code !== 'ERR_QUOTA') throw error
+      this.#isFull = true
+    }
+  }
+}
+
+function ignore(): void {
+  // A damaged row counts as lost; the read that needs it reports it.
+}

@@ -1,0 +1,204 @@
+/**
+ * Makes the protocol's state, the network and the seal of a run from the options and from what the
+ * storage holds.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
+import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
+import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
+import { isGone } from '../../../dynamo/core/members/member-status.ts'
+import { prng } from '../../../dynamo/core/prng.ts'
+import {
+  gravesBytesMaxDefault,
+  membersMax,
+  partBytesMaxDefault
+} from '../../../dynamo/core/limits.ts'
+import type { Identity } from '../../../dynamo/ports/identity.ts'
+import type { ClusterConfiguration } from '../../../dynamo/protocol/membership/hello.ts'
+import type * as Minting from '../../../dynamo/protocol/membership/left-minting-id.ts'
+import { startOfRun } from '../../../dynamo/protocol/membership/start-of-run.ts'
+import type { RingPeer, RingPeerOptions } from '../../../dynamo/protocol/ring-peer.ts'
+import type { TicketHolder } from '../access/ticket-holder.ts'
+import { expiryMark } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { Inspection, NetworkSettings, Platform } from '../runtime/platform.ts'
+import { utf8 } from '../../support/text.ts'
+import { ownTicket, type StorageState } from '../disk/storage-state.ts'
+import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
+import type { ForwardingParts, ForwardingRole } from './forwarding/parts.ts'
+import { freshIceServers } from './fresh-ice-servers.ts'
+import type { Run } from './run.ts'
+import { entryPeersOf, meetsAtRelays } from './connectivity.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
+
+interface PeerCode {
+  readonly platform: Platform
+  readonly Role: new (options: RingPeerOptions) => RingPeer
+  /** A client has no keys in a replica, and mints no dots. */
+  readonly isKeyOfRights?: (key: Uint8Array) => boolean
+  readonly mintingIdOf?: typeof Minting.mintingIdOf
+}
+
+export function createRingPeer(
+  {
+    platform,
+    Role,
+    isKeyOfRights = () => false,
+    mintingIdOf = (_row, _last, _wallMs, fresh) => fresh
+  }: PeerCode,
+  options: CheckedPeerOptions,
+  configuration: ClusterConfiguration,
+  state: StorageState,
+  issuers: readonly Identity[],
+  tickets: TicketHolder | undefined
+): RingPeer {
+  const identity = platform.identity(state.seed)
+  const isClient = tickets?.isClient === true
+  const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
+  const { weight, keysMax, evictAfterMs, tombstoneGraceMs } = options
+  const own = state.view.get(identity.peerId)
+  const ringPeer = new Role({
+    configuration,
+    signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
+    verifier: platform.verifier,
+    random: prng(toHex(platform.random.bytes(16))),
+    own: ownMemberOf(identity.peerId, options, state, isClient),
+    mintingId: mintingIdOf(
+      state.mintingId,
+      own,
+      platform.clock.wallMs(),
+      toHex(platform.random.bytes(8)) as ReplicaId
+    ),
+    view: state.view,
+    epochLease: state.epochLease,
+    settledRing: state.settledRing,
+    hintRows: state.hintRows,
+    revocationRows: state.revocationRows,
+    cutoffRows: state.cutoffRows,
+    isClient,
+    damagedRows: state.damagedRows,
+    sums: state.sums,
+    fixedRows: [...state.fixedRows, expiryMark],
+    entryPeers: entryPeersOf(options.join),
+    meetsAtRelays: meetsAtRelays(options),
+    keysMax,
+    isSpareKey: isKeyOfRights,
+    writeCheck: options.writeCheck,
+    userLimit: options.userLimit,
+    // With full replication every write goes to every member, so none is dialled only on demand.
+    neighboursMax: isFullyReplicated(options)
+      ? membersMax
+      : (platform.defaults.neighboursMax ?? membersMax),
+    partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
+    evictAfterMs,
+    settling: { weight, settleMs: options.settleMs },
+    tombstoneGraceMs,
+    contactRow: state.contactRow,
+    unreceivedRow: state.unreceivedRow,
+    unsharedRow: state.unsharedRow,
+    gravesBytesMax: Math.min(
+      gravesBytesMaxDefault,
+      (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8
+    ),
+    ...sharedWork(platform.inspection)
+  })
+  attachObservers(platform, ringPeer)
+  return ringPeer
+}
+
+/** The member record with which this run begins. */
+function ownMemberOf(
+  self: PeerId,
+  options: CheckedPeerOptions,
+  state: StorageState,
+  isClient: boolean
+): RingPeerOptions['own'] {
+  const { weight, durable, zone } = options
+  const own = state.view.get(self)
+  const hasOthers = options.join.length > 0 || knowsOwners(state, self)
+  const isFullReplica = isFullyReplicated(options) && weight > 0
+  // No view has a client's records, so each of its runs is a first one.
+  const start = startOfRun(
+    isClient ? undefined : own,
+    { weight, durable, settleMs: isClient ? 0 : options.settleMs },
+    hasOthers
+  )
+  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
+  // peers may have them.
+  const mustJoin =
+    (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
+  return {
+    ...start,
+    status: mustJoin && !isFullReplica ? 'joining' : 'up',
+    durable,
+    zone,
+    replica: state.replica
+  }
+}
+
+function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer): void {
+  if (ringPeer.member !== undefined) ringPeer.inspector = inspector?.(ringPeer)
+  inspection?.starts(ringPeer)
+}
+
+function knowsOwners({ view }: StorageState, self: PeerId): boolean {
+  return view
+    .all()
+    .some(({ peerId, status, weight }) => peerId !== self && weight > 0 && !isGone(status))
+}
+
+export function createNetwork(
+  {
+    platform,
+    options,
+    metrics,
+    ringPeer
+  }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
+  { seed, join, clusterKeys }: Pick<NetworkSettings, 'seed' | 'join' | 'clusterKeys'>,
+  roleOf: (parts: ForwardingParts) => ForwardingRole
+): ForwardingNetwork {
+  const network = platform.network({
+    seed,
+    peerId: ringPeer.self,
+    cluster: options.cluster,
+    isLocalOnly: options.isLocalOnly,
+    listen: options.listen,
+    earlier: ringPeer.membership.record?.addresses ?? [],
+    announce: options.announce,
+    relay: options.relay,
+    join,
+    relays: options.relays,
+    clusterKeys,
+    proxies: options.proxies,
+    iceServers: freshIceServers(options.iceServers, platform.clock, options.logger),
+    logger: options.logger,
+    metrics
+  })
+  return new ForwardingNetwork({
+    network,
+    ringPeer,
+    clock: platform.clock,
+    random: platform.random,
+    roleOf
+  })
+}
+
+/**
+ * Contexts are sealed with the oldest secret, which all peers know. During a rotation the other
+ * secrets are accepted too.
+ */
+export function sealOf(cluster: string, issuers: readonly Identity[]): ContextSeal {
+  const seals = issuers.map(issuer => contextSeal(cluster, issuer.sign(utf8('dynamesh contexts'))))
+  const oldest = seals.at(-1)
+  return oldest === undefined ? contextSeal(cluster) : { ...oldest, others: seals.slice(0, -1) }
+}
+
+function sharedWork(
+  inspection: Inspection | undefined
+): Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
+  const { ringOf, recordOf } = inspection ?? {}
+  return {
+    ...(ringOf === undefined ? {} : { ringOf }),
+    ...(recordOf === undefined ? {} : { recordOf })
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Takes what a backup holds beside copies: revocations and graves. Both go to the other members by
+ * the protocol's usual ways.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'
+import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
+import { renewed } from '../../../dynamo/protocol/replica/buried-writes.ts'
+import type { Grave, KeyCopy, Revocation } from '../../../dynamo/protocol/wire/messages.ts'
+import { pause } from '../runtime/wait.ts'
+import type { MemberRun } from './run.ts'
+
+const lookEveryMs = 20
+
+export async function restoreRevocations(
+  run: MemberRun,
+  revocations: readonly Revocation[],
+  signal: AbortSignal | undefined
+): Promise<void> {
+  if (revocations.length === 0) return
+  const refused = await finished(run, run.ringPeer.operator.restoreRevocations(revocations), signal)
+  const message =
+    'The backup has revocations that were signed under another key or secret. ' +
+    'They are left out: repeat those that still matter.'
+  if (refused > 0) run.options.logger.warn(message, { revocations: refused })
+}
+
+export async function restoreGraves(
+  run: MemberRun,
+  graves: readonly Grave[],
+  signal: AbortSignal | undefined
+): Promise<void> {
+  if (graves.length > 0 && !(await finished(run, run.ringPeer.graveExchange.take(graves), signal)))
+    throw new StoreError('ERR_IO', 'The storage failed or is full. Check the disk, and try again.')
+}
+
+/**
+ * Waits until the reachable owners have the graves that are here, for `timeoutMs` at most. They get
+ * the rest in the background.
+ */
+export async function gravesDelivered(
+  { ringPeer, driver, clock, options }: MemberRun,
+  signal: AbortSignal | undefined
+): Promise<void> {
+  const isOwed = (): boolean =>
+    otherMembers(ringPeer).some(member => ringPeer.graveExchange.owes(member))
+  for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += lookEveryMs) {
+    if (signal?.aborted === true || driver.step(isOwed) !== true) return
+    await pause(clock, lookEveryMs)
+  }
+}
+
+/**
+ * The copies, in which each value that the owners have buried is a new write. Only so can it come
+ * back.
+ */
+export async function unburied(
+  run: MemberRun,
+  copies: readonly KeyCopy[],
+  signal: AbortSignal | undefined
+): Promise<readonly KeyCopy[]> {
+  const asked = all(copies, ({ key }) => run.ringPeer.graveExchange.ofOwners(key))
+  const graves = await finished(run, asked, signal)
+  return copies.flatMap(({ key, record }, index) =>
+    renewed(record, graves[index] ?? []).map(part => ({ key, record: part }))
+  )
+}
+
+async function finished<Result>(
+  { calls, driver, ringPeer }: MemberRun,
+  task: Task<Result>,
+  signal: AbortSignal | undefined
+): Promise<Result> {
+  const results: Result[] = []
+  await calls.run(
+    { kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY },
+    (call, failed) => {
+      const done = (result: Result): void => {
+        results.push(result)
+        ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
+      }
+      driver.begin(() => spawn(task, done), failed)
+    }
+  )
+  return results[0] as Result
+}

@@ -1,0 +1,306 @@
+/**
+ * Callers that wait for an answer, by number. Each is answered exactly once, or refused before its
+ * call began.
+ */
+import { StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import { requestBytesInFlightMax, requestsInFlightMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Metrics } from '../../../dynamo/ports/metrics.ts'
+import type { CallOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { CallQueue, type Place, type QueuedCall } from './call-queue.ts'
+
+/** The details of a call that are needed to settle it. */
+export interface CallSubject {
+  readonly kind: QueuedCall['kind']
+  /** The write, for a put that has begun. */
+  readonly request?: () => RequestId
+  readonly signal: AbortSignal | undefined
+  /** Bytes of a write's key and value. */
+  readonly bytes: number
+  readonly timeoutMs: number
+  /** See {@link isPatient}. */
+  readonly isPatient?: boolean
+}
+
+/**
+ * True for a call that waits for its turn as long as those before it are served. On a slow phone the
+ * queue is long and nothing is wrong. A server sheds load instead, and a `timeoutMs` that the call
+ * names counts from the call.
+ */
+export function isPatient(
+  { durable }: { readonly durable: boolean },
+  { named }: { readonly named: readonly string[] }
+): boolean {
+  return !durable && !named.includes('timeoutMs')
+}
+
+/** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
+export type BeginCall = (
+  call: number,
+  failed: (error: StoreError) => void,
+  timeoutMs: number
+) => void
+
+/**
+ * A call from its place in the queue to its outcome. Not a literal: after a burst, V8 would
+ * allocate those in the old generation.
+ */
+class Waiting implements QueuedCall {
+  readonly kind: QueuedCall['kind']
+  readonly bytes: number
+  readonly timeoutMs: number
+  readonly isPatient: boolean
+  readonly request: CallSubject['request']
+  readonly begin: QueuedCall['begin']
+  readonly refuse: QueuedCall['refuse']
+  readonly place: Place
+  resolve!: (outcome: CallOutcome) => void
+  reject!: (error: StoreError) => void
+  release: (() => void) | undefined
+  hasBegun = false
+
+  constructor(
+    queue: CallQueue,
+    subject: CallSubject,
+    begin: QueuedCall['begin'],
+    refuse: QueuedCall['refuse']
+  ) {
+    this.kind = subject.kind
+    this.bytes = subject.bytes
+    this.timeoutMs = subject.timeoutMs
+    this.isPatient = subject.isPatient === true
+    this.request = subject.request
+    this.begin = begin
+    this.refuse = refuse
+    this.place = queue.place(this)
+  }
+}
+
+export interface CallsParts {
+  readonly clock: Clock
+  readonly metrics: Metrics
+  /** @default `requestsInFlightMax` */
+  readonly inFlightMax?: number | undefined
+  /** Called when a caller stops waiting. */
+  abandon(call: number): void
+}
+
+export class Calls {
+  /** When an operation last ended, or took a step. Only {@link idle} needs it, so it begins then. */
+  progressMs = Number.NEGATIVE_INFINITY
+  /** How often {@link advanced} has been called. */
+  steps = 0
+  readonly #waiting = new InFlightMap<number, Waiting>()
+  readonly #idle: (() => void)[] = []
+  readonly #parts: CallsParts
+  readonly #queue: CallQueue
+  readonly #inFlightMax: number
+  #operations = 0
+  #last = 0
+  #closed: StoreError | undefined
+  #refusal:
+    | { readonly reason: string; readonly atMs: number; readonly error: StoreError }
+    | undefined
+
+  constructor(parts: CallsParts) {
+    this.#parts = parts
+    this.#inFlightMax = parts.inFlightMax ?? requestsInFlightMax
+    this.#queue = new CallQueue(parts.clock)
+  }
+
+  /** Caller operations in progress. Each makes a sequence of calls and may wait between them. */
+  get operations(): number {
+    return this.#operations
+  }
+
+  /**
+   * Makes room for an operation. At the limit, it refuses the oldest queued call, here or in
+   * `others`.
+   */
+  mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
+    if (this.#operations < this.#inFlightMax || this.#queue.refuseOldest()) return
+    const error = this.#overloaded(tooMany(this.#inFlightMax))
+    if (others?.refuseOldest(error) !== true) throw error
+  }
+
+  /** An operation begins; {@link ended} must follow. */
+  began(): void {
+    this.#operations += 1
+  }
+
+  /** An operation has taken one of many steps. */
+  advanced(): void {
+    this.steps += 1
+    this.#noteProgress()
+  }
+
+  ended(): void {
+    this.#noteProgress()
+    this.#operations -= 1
+    if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
+  }
+
+  /**
+   * Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the
+   * signal.
+   */
+  run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
+    const { signal, bytes, timeoutMs } = subject
+    if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
+    if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
+    if (!this.#queue.hasRoom(bytes))
+      return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
+    this.#last += 1
+    const call = this.#last
+    const waiting: Waiting = new Waiting(
+      this.#queue,
+      subject,
+      waitedMs => {
+        // Calls that share a signal hear of it one by one, and each frees a slot. Ending this one
+        // at once would recurse through the queue.
+        if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
+        waiting.hasBegun = true
+        begin(
+          call,
+          error => this.#take(call)?.reject(error),
+          Math.max(Math.floor(timeoutMs - waitedMs), 1)
+        )
+      },
+      isLate =>
+        this.#take(call)?.reject(
+          isLate
+            ? this.#overloaded(tooLate(timeoutMs))
+            : this.#overloaded(tooMany(this.#inFlightMax))
+        )
+    )
+    return new Promise((resolve, reject) => {
+      waiting.resolve = resolve
+      waiting.reject = reject
+      waiting.release = this.#listen(call, signal)
+      this.#waiting.set(call, waiting)
+      this.#queue.join(waiting.place)
+    })
+  }
+
+  settle(call: number, outcome: CallOutcome): void {
+    this.#take(call, !('status' in outcome) || outcome.status === 'ok')?.resolve(outcome)
+  }
+
+  /** Resolves when no operation is under way. */
+  async idle(): Promise<void> {
+    if (this.#operations > 0) await new Promise<void>(resolve => this.#idle.push(resolve))
+  }
+
+  /** Fails all pending calls with the code and message of `reason`, and accepts no more. */
+  close(reason: StoreError): void {
+    this.#closed = reason
+    // End queued calls first, or they would start in the slots that running calls free.
+    const open = [...this.#waiting].toSorted(
+      ([, a], [, b]) => Number(a.hasBegun) - Number(b.hasBegun)
+    )
+    for (const [call, waiting] of open) {
+      const error = ended(reason, writeOf(waiting))
+      this.#take(call)?.reject(error)
+    }
+  }
+
+  #noteProgress(): void {
+    if (this.#idle.length > 0) this.progressMs = this.#parts.clock.monotonicMs()
+  }
+
+  #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {
+    if (signal === undefined) return undefined
+    const onAbort = (): void => this.#abort(call, signal)
+    signal.addEventListener('abort', onAbort, { once: true })
+    return () => signal.removeEventListener('abort', onAbort)
+  }
+
+  #abort(call: number, signal: AbortSignal): void {
+    const waiting = this.#waiting.get(call)
+    if (waiting === undefined) return
+    const error = aborted(writeOf(waiting), signal)
+    this.#take(call)
+    this.#parts.abandon(call)
+    waiting.reject(error)
+  }
+
+  #take(call: number, isServed = false): Waiting | undefined {
+    const waiting = this.#waiting.get(call)
+    if (waiting === undefined) return undefined
+    this.#waiting.delete(call)
+    waiting.release?.()
+    this.#queue.leave(waiting.place, isServed)
+    return waiting
+  }
+
+  /**
+   * Calls refused together for the same reason share one error: creating it is the main cost of a
+   * refusal.
+   */
+  #overloaded(reason: string): StoreError {
+    this.#parts.metrics.count('request.overloaded')
+    const nowMs = this.#parts.clock.monotonicMs()
+    if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs)
+      return this.#refusal.error
+    const error = new StoreError(
+      'ERR_OVERLOADED',
+      `${reason} Nothing was done. Wait for some to finish, then try again.`,
+      {
+        details: { inFlightMax: this.#inFlightMax, bytesInFlightMax: requestBytesInFlightMax }
+      }
+    )
+    this.#refusal = { reason, atMs: nowMs, error }
+    return error
+  }
+}
+
+/** How long refusals share one error. */
+const sharedMs = 10
+
+function tooMany(inFlightMax: number): string {
+  return (
+    'This peer has as many requests in flight as it may: ' +
+    `${inFlightMax}, or ${requestBytesInFlightMax} bytes of writes.`
+  )
+}
+
+function tooLate(timeoutMs: number): string {
+  return (
+    `This request waited ${timeoutMs} ms for its turn: ` +
+    'this peer has more in flight than the cluster answers in that time.'
+  )
+}
+
+/** The write that may have happened. */
+function writeOf(waiting: Waiting): RequestId | undefined {
+  return waiting.hasBegun ? waiting.request?.() : undefined
+}
+
+/** The error for an aborted call. It includes the request id if a write has started. */
+export function aborted(request: RequestId | undefined, signal: AbortSignal): StoreError {
+  const message =
+    request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
+  return new StoreError('ERR_ABORTED', message, { ...known(request), cause: signal.reason })
+}
+
+function ended({ code, message }: StoreError, request: RequestId | undefined): StoreError {
+  return new StoreError(
+    code,
+    request === undefined ? message : `${message} The write was not acknowledged; ${mayAppear}`,
+    known(request)
+  )
+}
+
+const mayAppear = 'it may still become visible. A retry with details.requestId cannot count twice.'
+
+/** The outcome of an interrupted call: its write may have been applied. */
+function known(requestId: RequestId | undefined): {
+  readonly outcome: WriteOutcome
+  readonly details: Readonly<Record<string, unknown>>
+} {
+  return requestId === undefined
+    ? { outcome: 'none', details: {} }
+    : { outcome: 'indeterminate', details: { requestId } }
+}

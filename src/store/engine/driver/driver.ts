@@ -1,0 +1,420 @@
+/**
+ * Runs a {@link RingPeer}: feeds it messages, time and storage results, and performs the effects
+ * that it emits.
+ *
+ * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener)
+ * are queued and run next, in order. The effects of a write wait until the storage says that it is
+ * durable.
+ *
+ * A step that throws is a bug. It is reported, the effects it had already produced are performed,
+ * and the peer continues: one failing key must not affect the others.
+ *
+ * A broken invariant is different, because the peer's state cannot be trusted any more. The effects
+ * of that step are dropped, and no further step is taken. So nothing more is stored, and a write
+ * that was already on its way to the disk is not acknowledged.
+ */
+import { pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
+import { isBrokenInvariant, isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { none } from '../../../dynamo/core/containers/short-list.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Metrics } from '../../../dynamo/ports/metrics.ts'
+import type { ScanRange, Storage, StorageRow } from '../../../dynamo/ports/storage.ts'
+import type {
+  CallOutcome,
+  Drop,
+  Effect,
+  ProtocolEvent,
+  StorageFailure,
+  Then
+} from '../../../dynamo/protocol/machine/effect.ts'
+import type { Instant } from '../../../dynamo/protocol/machine/io.ts'
+import { readMessage, writeMessage } from '../../../dynamo/protocol/wire/messages.ts'
+import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
+import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
+import type { withReserve } from '../disk/reserve-use.ts'
+import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
+import { reasonOf } from '../../support/text.ts'
+
+export interface DriverParts {
+  readonly peer: RingPeer
+  readonly storage: Storage
+  readonly network: JoiningNetwork
+  readonly clock: Clock
+  readonly metrics: Metrics
+  /** Answers a caller. */
+  settle(call: number, outcome: CallOutcome): void
+  report(event: ProtocolEvent): void
+  readonly withReserve: typeof withReserve
+  /** Resolves when the replica may drop the copy. */
+  keep(drop: Drop): Promise<void>
+  /** Reports an internal error. Must not throw. */
+  threw(error: StoreError): void
+  /** An invariant is broken, and the driver has stopped for good. Must not throw. */
+  broke(error: StoreError): void
+  /** The storage is unusable until it is reopened. Must not throw. */
+  storageGone(error: StoreError): void
+  readonly inspection: Inspection | undefined
+}
+
+/**
+ * Error codes of a lost storage: deleted, unmounted, closed by the browser, or taken over by
+ * another opener.
+ */
+const goneCodes: ReadonlySet<string> = new Set([
+  'ERR_STORE_EVICTED',
+  'ERR_STORE_LOCKED',
+  'ERR_IDB_CONNECTION_LOST'
+])
+
+/** Something for the peer to do. */
+export type Step<Answer> = () => Answer
+
+export class Driver {
+  /** Counts of storage writes, by which a monitor finds a disk that hangs. */
+  readonly writes = { begun: 0, ended: 0 }
+  readonly #parts: DriverParts
+  /** Steps that follow from the last one, in order. */
+  #queued: Step<unknown>[] = []
+  readonly #idle: (() => void)[] = []
+  #storageCalls = 0
+  #stepping = false
+  #isScheduling = false
+  /** True from the end of a write until the deadlines are checked. */
+  #hasWritten = false
+  #stopped = false
+  #isBroken = false
+  #wakeAtMs = Number.POSITIVE_INFINITY
+  #cancelWake: () => void = () => undefined
+
+  constructor(parts: DriverParts) {
+    this.#parts = parts
+  }
+
+  /** True once an invariant was found broken. */
+  get isBroken(): boolean {
+    return this.#isBroken
+  }
+
+  /**
+   * Runs one step and performs its effects. Never throws; returns `undefined` if the step failed or
+   * was queued behind another.
+   */
+  step<Answer>(step: Step<Answer>): Answer | undefined {
+    if (this.#stopped) return undefined
+    if (this.#stepping) {
+      this.#queued.push(step)
+      return undefined
+    }
+    this.#stepping = true
+    const answer = this.#take(step)
+    while (this.#queued.length > 0) {
+      const following = this.#queued
+      this.#queued = []
+      for (const next of following) this.#take(next)
+    }
+    this.#stepping = false
+    if (!this.#isScheduling) void this.#schedule()
+    return answer
+  }
+
+  /** A step on behalf of a caller, who is told when it fails. */
+  begin(step: Step<void>, failed: (error: StoreError) => void): void {
+    this.step(() => {
+      try {
+        step()
+      } catch (error) {
+        failed(internalError(error))
+        throw error
+      }
+    })
+  }
+
+  /**
+   * Handles a frame from another peer. Copies the borrowed bytes, because records keep views of
+   * them. Throws if they are malformed.
+   */
+  frame(from: PeerId, frame: Uint8Array): void {
+    const read = this.#parts.inspection?.readMessage ?? readMessage
+    const message = read(pooledCopy(frame))
+    this.step(() => this.#parts.peer.receive(from, message))
+  }
+
+  /** Takes the error of any storage call, also of one that was made outside the protocol. */
+  checkGone(error: unknown): void {
+    if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code))
+      this.#parts.storageGone(error)
+  }
+
+  /**
+   * An invariant is broken. Takes no further step, performs no further effect, and stops the peer.
+   */
+  halt(error: StoreError): void {
+    if (this.#isBroken) return
+    this.#isBroken = true
+    void this.stop()
+    this.#parts.broke(error)
+    this.#report(error)
+  }
+
+  /** Stops stepping; resolves when pending storage operations have finished. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#cancelWake()
+    if (this.#storageCalls > 0) await new Promise<void>(resolve => this.#idle.push(resolve))
+  }
+
+  #now(): Instant {
+    return { ms: this.#parts.clock.monotonicMs(), wallMs: this.#parts.clock.wallMs() }
+  }
+
+  #take<Answer>(step: Step<Answer>): Answer | undefined {
+    if (this.#isBroken) return undefined
+    const effects = this.#parts.peer.io.begin(this.#now())
+    let answer: Answer | undefined
+    try {
+      answer = step()
+    } catch (error) {
+      this.#threw(error)
+    }
+    for (const effect of effects) this.#perform(effect)
+    return answer
+  }
+
+  #perform(effect: Effect): void {
+    if (this.#isBroken) return
+    try {
+      this.#performOrThrow(effect)
+    } catch (error) {
+      this.#threw(error)
+    }
+  }
+
+  #performOrThrow(effect: Effect): void {
+    if (this.#parts.inspection?.performs(effect) === false) return
+    switch (effect.kind) {
+      case 'send':
+        return this.#send(effect)
+      case 'broadcast':
+        return this.#parts.network.publish(effect.bytes)
+      case 'read':
+        return this.#read(effect)
+      case 'scan':
+        return void this.#scan(effect)
+      case 'write':
+        return this.#write(effect)
+      case 'keep':
+        return this.#keep(effect)
+      case 'settle':
+        return this.#parts.settle(effect.call, effect.outcome)
+      case 'disconnect':
+        return this.#parts.network.disconnect(effect.peer)
+      case 'want':
+        return this.#parts.network.want(effect.peers)
+      case 'report':
+        return this.#parts.report(effect.event)
+    }
+  }
+
+  #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
+    const { peer, network, metrics } = this.#parts
+    peer.member?.inspector?.traffic?.sent(message)
+    if (to === peer.self) {
+      this.#queued.push(() => peer.receive(to, message))
+      return
+    }
+    let sent = false
+    try {
+      sent = network.send(to, lane, out => writeMessage(out, message, peer.wireVersions.with(to)))
+    } catch (error) {
+      this.#threw(error)
+    }
+    if (sent) return
+    metrics.count('network.unsent')
+    this.#queued.push(() => peer.rpc.unsent(to, message))
+  }
+
+  #read(read: Extract<Effect, { kind: 'read' }>): void {
+    this.#callStorage(
+      storage => storage.read(read.keys),
+      values => this.#answered(none, () => read.done(values)),
+      error => void this.#readFailed(read, error)
+    )
+  }
+
+  async #readFailed(
+    { keys, done, fail }: Extract<Effect, { kind: 'read' }>,
+    failure: unknown
+  ): Promise<void> {
+    const damaged: Uint8Array[] = []
+    try {
+      const values = await valuesAfter(
+        failure,
+        this.#parts.storage,
+        keys,
+        key => void damaged.push(key)
+      )
+      this.#answered(damaged, () => done(values))
+    } catch (error) {
+      this.#answered(damaged, this.#failure(error, fail))
+    }
+  }
+
+  async #scan(scan: Extract<Effect, { kind: 'scan' }>): Promise<void> {
+    const {
+      prefix,
+      from,
+      after,
+      before,
+      isBackwards,
+      bytesMax = Number.POSITIVE_INFINITY,
+      limit,
+      done,
+      fail
+    } = scan
+    const damaged: Uint8Array[] = []
+    this.#storageCalls += 1
+    try {
+      const found: StorageRow[] = []
+      const bounds = { ...(from && { from }), ...(after && { after }), ...(before && { before }) }
+      const range: ScanRange = {
+        prefix,
+        limit,
+        ...bounds,
+        ...(isBackwards === true && { isBackwards })
+      }
+      let bytes = 0
+      for await (const row of intactRows(
+        this.#parts.storage,
+        range,
+        key => void damaged.push(key)
+      )) {
+        found.push(row)
+        bytes += row.value.length
+        if (bytes >= bytesMax) break
+      }
+      this.#answered(damaged, () => done(found))
+    } catch (error) {
+      this.#answered(damaged, this.#failure(error, fail))
+    }
+  }
+
+  #write({ batch, then = none, done, fail }: Extract<Effect, { kind: 'write' }>): void {
+    const written = (): void => {
+      for (const effect of then) this.#parts.peer.io.emit(effect)
+      done?.()
+      this.#parts.peer.member?.written()
+    }
+    this.writes.begun += 1
+    this.#callStorage(
+      storage => storage.write(this.#parts.withReserve(batch)),
+      () => this.#writeEnded(written),
+      error => this.#writeEnded(this.#failure(error, fail))
+    )
+  }
+
+  #keep(drop: Extract<Effect, { kind: 'keep' }>): void {
+    const kept = (): void => this.#answered(none, drop.done)
+    this.#callStorage(
+      () => this.#parts.keep(drop),
+      kept,
+      error => {
+        this.#threw(error)
+        kept()
+      }
+    )
+  }
+
+  #writeEnded(step: Step<void>): void {
+    this.writes.ended += 1
+    this.#hasWritten = true
+    this.#answered(none, step)
+  }
+
+  /** Not async, which would allocate further promises for each row. */
+  #callStorage<Result>(
+    call: (storage: Storage) => Promise<Result>,
+    succeed: (result: Result) => void,
+    fail: (error: unknown) => void
+  ): void {
+    this.#storageCalls += 1
+    try {
+      call(this.#parts.storage).then(succeed, fail)
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  /** Handles a storage result. Damaged rows are reported to the peer first. Never throws. */
+  #answered(damaged: readonly Uint8Array[], step: Step<void>): void {
+    this.#storageCalls -= 1
+    if (this.#storageCalls === 0 && this.#stopped)
+      for (const resolve of this.#idle.splice(0)) resolve()
+    if (damaged.length === 0) return this.step(step)
+    this.step(() => {
+      this.#parts.peer.damaged.found(damaged)
+      step()
+    })
+  }
+
+  /** Notes an error of the storage, and returns the step that tells the peer. */
+  #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
+    const code = isStoreError(error) ? error.code : 'ERR_IO'
+    this.#parts.metrics.count(`storage.failed.${code}`)
+    this.checkGone(error)
+    return () => {
+      this.#parts.peer.io.report({
+        type: 'storage-failed',
+        code: code === 'ERR_QUOTA' ? code : 'ERR_IO'
+      })
+      fail?.(code === 'ERR_QUOTA' ? 'full' : 'failed')
+    }
+  }
+
+  /**
+   * Keeps one timer, for the earliest deadline. Steps come in batches, which share one check of the
+   * deadlines.
+   *
+   * What the writes of one commit have made due, such as a live page, runs at once. A timer of the
+   * platform would take a millisecond, and the page would miss the packet of the acknowledgement.
+   */
+  async #schedule(): Promise<void> {
+    this.#isScheduling = true
+    await Promise.resolve()
+    const { peer, clock } = this.#parts
+    if (this.#hasWritten && peer.io.deadline() <= peer.io.now.ms) this.step(() => peer.wake())
+    this.#hasWritten = false
+    this.#isScheduling = false
+    const deadlineMs = peer.io.deadline()
+    if (deadlineMs >= this.#wakeAtMs || this.#stopped) return
+    this.#cancelWake()
+    this.#wakeAtMs = deadlineMs
+    this.#cancelWake = clock.schedule(Math.max(deadlineMs - clock.monotonicMs(), 0), () => {
+      this.#wakeAtMs = Number.POSITIVE_INFINITY
+      this.step(() => peer.wake())
+    })
+  }
+
+  #threw(error: unknown): void {
+    if (isBrokenInvariant(error)) this.halt(error)
+    else this.#report(error)
+  }
+
+  #report(error: unknown): void {
+    this.#parts.metrics.count('internal.errors')
+    this.#parts.threw(internalError(error))
+  }
+}
+
+/** Wraps an unexpected error for callers and listeners. */
+function internalError(error: unknown): StoreError {
+  if (isStoreError(error)) return error
+  return new StoreError(
+    'ERR_INTERNAL',
+    `Something inside dynamesh failed: ${reasonOf(error)}. Please report this.`,
+    {
+      outcome: 'indeterminate',
+      cause: error
+    }
+  )
+}

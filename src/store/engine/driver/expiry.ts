@@ -1,0 +1,203 @@
+/**
+ * Deletes values whose `expiresAt` has come. One owner decides: the first durable one that it can
+ * reach. It waits until the time has come for most servers (`dynamo/protocol/membership/server-clocks.ts`).
+ *
+ * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their
+ * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is
+ * reaped like any other. Readers do not wait for it (`dynamo/core/versions/overdue.ts`).
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { expiryBatchMax } from '../../../dynamo/core/limits.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { recordExpiryMs, seenOf, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { decodeRow, prefixes, rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { clockDistrustMs } from '../../../dynamo/protocol/membership/server-clocks.ts'
+import { ownersOf } from '../../../dynamo/protocol/partition/routing.ts'
+import { parseTombstoneKey } from '../../../dynamo/protocol/replica/tombstone-index.ts'
+import { intactRows } from '../disk/intact-rows.ts'
+import { confirmedByEarlierStart, plausibleStepMs } from './earlier-start.ts'
+import type { Run } from './run.ts'
+
+/**
+ * The pause before a due value is looked at again; the least and the longest sleep; a jump of the
+ * clock.
+ */
+const expiryMs = {
+  retry: 2000,
+  sleepMin: 50,
+  sleepMax: 30_000,
+  jump: 60_000
+} as const
+
+type ExpiryParts = Pick<
+  Run,
+  'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'
+>
+
+export class Expiry {
+  readonly #parts: ExpiryParts
+  readonly #startedWallMs: number
+  /** The trusted wall time less the monotonic time. */
+  #offsetMs: number
+  #jumpedAtMs: number | undefined
+  /** Only for the only server, once it has looked at its values. */
+  #confirmedMs: number | undefined
+  #dueMs = Infinity
+  #state: 'idle' | 'sweeping' | 'stopped' = 'idle'
+  #cancel: () => void = () => undefined
+
+  constructor(parts: ExpiryParts) {
+    this.#parts = parts
+    this.#startedWallMs = parts.clock.wallMs()
+    this.#offsetMs = parts.clock.wallMs() - parts.clock.monotonicMs()
+  }
+
+  /** Looks for the values of earlier runs, once the other owners have had time to connect. */
+  resume(): void {
+    this.#wakeAt(this.#nowMs() + (this.#parts.ringPeer.view.size > 1 ? expiryMs.retry : 0))
+  }
+
+  stored(record: StoredRecord): void {
+    const atMs = recordExpiryMs(record)
+    if (atMs !== undefined && atMs < this.#dueMs) this.#wakeAt(atMs)
+  }
+
+  stop(): void {
+    this.#state = 'stopped'
+    this.#cancel()
+  }
+
+  /** A delete cannot be undone, so a clock that jumps ahead gets some time to be corrected. */
+  #nowMs(): number {
+    const { clock } = this.#parts
+    const ms = clock.monotonicMs()
+    const offsetMs = clock.wallMs() - ms
+    this.#jumpedAtMs ??= ms
+    if (offsetMs - this.#offsetMs < expiryMs.jump || ms - this.#jumpedAtMs >= clockDistrustMs) {
+      this.#offsetMs = offsetMs
+      this.#jumpedAtMs = undefined
+    }
+    return ms + this.#offsetMs
+  }
+
+  #wakeAt(atMs: number): void {
+    this.#dueMs = Math.min(this.#dueMs, atMs)
+    if (this.#state !== 'idle' || this.#dueMs === Infinity) return
+    this.#cancel()
+    const delayMs = Math.min(
+      Math.max(this.#dueMs - this.#nowMs(), expiryMs.sleepMin),
+      expiryMs.sleepMax
+    )
+    this.#cancel = this.#parts.clock.schedule(delayMs, () => void this.#run())
+  }
+
+  async #run(): Promise<void> {
+    this.#state = 'sweeping'
+    this.#dueMs = Infinity
+    const nextMs = await this.#sweep().catch(() => this.#nowMs() + expiryMs.retry)
+    if (this.#state === 'sweeping') this.#state = 'idle'
+    this.#wakeAt(nextMs)
+  }
+
+  /**
+   * Returns when to look again. A due row stays until its delete has arrived here, so failures are
+   * retried.
+   */
+  async #sweep(): Promise<number> {
+    const { storage, protocol, driver, ringPeer } = this.#parts
+    const batch: Promise<void>[] = []
+    let nextMs = Infinity
+    for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key =>
+      protocol.damaged(key)
+    )) {
+      const rowName = row.key.slice()
+      const due = parseTombstoneKey(rowName)
+      if (due === undefined) continue
+      if (ringPeer.clocks.isAlone)
+        this.#confirmedMs ??= await confirmedByEarlierStart(storage, this.#startedWallMs)
+      if (due.atMs > this.#nowMs() || this.#state === 'stopped') {
+        nextMs = Math.min(nextMs, due.atMs)
+        break
+      }
+      const isAgreed = due.atMs <= this.#agreedMs()
+      const mayWait = !isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone
+      nextMs = this.#nowMs() + (mayWait ? expiryMs.sleepMax : expiryMs.retry)
+      if (!this.#decides(due.key)) continue
+      if (!isAgreed && !ringPeer.clocks.isAlone) {
+        driver.step(() => ringPeer.clocks.askAgain())
+        break
+      }
+      batch.push(this.#expire(due.key, due.atMs, rowName).catch(() => undefined))
+      if (batch.length === expiryBatchMax) await Promise.all(batch.splice(0))
+    }
+    await Promise.all(batch)
+    return nextMs
+  }
+
+  #agreedMs(): number {
+    const { clock, ringPeer } = this.#parts
+    return ringPeer.clocks.agreedMs({ ms: clock.monotonicMs(), wallMs: clock.wallMs() })
+  }
+
+  /** A tab's clock decides only where no owner is durable. */
+  #decides(key: Uint8Array): boolean {
+    const { ringPeer } = this.#parts
+    const owners = ownersOf(ringPeer, key)
+    const servers = owners.filter(owner => ringPeer.isDurable(owner))
+    const first = (servers.length > 0 ? servers : owners).find(
+      owner => ringPeer.isReachable(owner) && !ringPeer.isJoining(owner)
+    )
+    return first === ringPeer.self && !ringPeer.isClosed()
+  }
+
+  async #expire(key: Uint8Array, atMs: number, rowName: Uint8Array): Promise<void> {
+    const { storage, calls, protocol, random, options } = this.#parts
+    const [row] = await storage.read([rowKey(key)])
+    const record = row && decodeRow(row).record
+    if (record === undefined || recordExpiryMs(record) !== atMs)
+      return this.#dropIfStale(key, atMs, rowName)
+    // The only server has nobody to ask. Just after its start, its clock must fit that of the
+    // write, or that of an earlier start.
+    const isRecent = record.siblings.every(
+      ({ wallTime }) => wallTimeMs(wallTime) >= this.#startedWallMs - plausibleStepMs
+    )
+    if (atMs > Math.max(this.#agreedMs(), this.#confirmedMs ?? 0) && !isRecent) return
+    const seen = seenOf(record)
+    const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
+    const put = {
+      key,
+      seen,
+      value: undefined,
+      request,
+      w: 1,
+      sloppy: true,
+      isUpdate: false,
+      madeAtMs: 0,
+      series: [],
+      expiresAtMs: atMs
+    }
+    await calls.run(
+      { kind: 'write', signal: undefined, bytes: key.length, timeoutMs: options.timeoutMs },
+      (call, failed, timeoutMs) => protocol.put(call, { ...put, timeoutMs }, failed)
+    )
+  }
+
+  /** An index row outlives a record that was damaged. */
+  #dropIfStale(key: Uint8Array, atMs: number, rowName: Uint8Array): void {
+    const { driver, ringPeer } = this.#parts
+    driver.step(() =>
+      ringPeer.member?.replica.change(key, {
+        from: undefined,
+        apply: row => ({
+          row,
+          operations:
+            row !== undefined && recordExpiryMs(row.record) === atMs
+              ? []
+              : [{ type: 'delete', key: rowName }]
+        }),
+        fail: () => undefined
+      })
+    )
+  }
+}

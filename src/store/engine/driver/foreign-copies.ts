@@ -1,0 +1,129 @@
+/**
+ * Takes copies that come from no peer, as those of a backup or of the cache: each is merged here
+ * with a hint for every other owner.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { all, spawn, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'
+import { ownersOf } from '../../../dynamo/protocol/partition/routing.ts'
+import type { MemberRun, Run } from './run.ts'
+import { pause } from '../runtime/wait.ts'
+import {
+  isDeleted,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
+
+const lookEveryMs = 20
+
+const refusals = {
+  ERR_QUOTA: 'The storage is full. Make room',
+  ERR_MAX_KEYS: 'This peer holds as many keys as it may. Raise keysMax',
+  ERR_HINTS_FULL: 'Too many copies wait for owners that do not take them. Start or evict those',
+  ERR_TOO_MANY_SIBLINGS: 'A key would have too many siblings. Merge them',
+  ERR_OVERLOADED: 'This peer is overloaded. Wait',
+  ERR_IO: 'The storage failed. Check the disk'
+} as const
+
+interface Copy {
+  readonly key: Uint8Array
+  readonly record: StoredRecord
+}
+
+export async function mergeAll(
+  parts: MemberRun,
+  entries: readonly Copy[],
+  signal: AbortSignal | undefined
+): Promise<void> {
+  const { calls, driver, ringPeer } = parts
+  let code: keyof typeof refusals | undefined
+  function* run(call: number): Task {
+    code = (yield* all(entries, entry => merge(parts, entry))).find(found => found !== undefined)
+    ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
+  }
+  await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) =>
+    driver.begin(() => spawn(run(call)), failed)
+  )
+  if (code !== undefined) throw new StoreError(code, `${refusals[code]}, and try again.`)
+}
+
+/**
+ * Makes a replica of a cached copy that the owners lack, unless their graves show that it was
+ * deleted. Resolves to the copy, with the tombstones of those graves. If there is no room for the
+ * replica, the next read tries again.
+ */
+export async function restoreCopy(
+  { calls, driver, ringPeer: { member } }: Pick<Run, 'calls' | 'driver' | 'ringPeer'>,
+  key: Uint8Array,
+  cached: WholeRecord
+): Promise<WholeRecord> {
+  if (member === undefined) return cached
+  const ringPeer = member
+  let record = cached
+  function* run(call: number): Task {
+    for (const grave of yield* ringPeer.graveExchange.ofOwners(key))
+      if (isWhole(grave)) record = mergeRecords(record, grave)
+    if (isDeleted(cached) || !isDeleted(record)) yield* merge({ ringPeer }, { key, record })
+    ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
+  }
+  await calls.run(
+    { kind: 'other', signal: undefined, bytes: 0, timeoutMs: Infinity },
+    (call, failed) => driver.begin(() => spawn(run(call)), failed)
+  )
+  return record
+}
+
+function* merge(
+  { ringPeer }: Pick<MemberRun, 'ringPeer'>,
+  { key, record }: Copy
+): Task<keyof typeof refusals | undefined> {
+  const { self, hints, operations, unshared, io } = ringPeer
+  const owners = ownersOf(ringPeer, key)
+  const targets = owners.filter(
+    owner => owner !== self && (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax
+  )
+  // One owner is enough: anti-entropy brings the copy to the others.
+  if (owners.length > 0 && targets.length === 0 && !owners.includes(self)) return 'ERR_HINTS_FULL'
+  let refusal: keyof typeof refusals | undefined
+  const id = io.nextId()
+  const result = yield* wait<keyof typeof refusals | undefined>(resume =>
+    operations.merge({ peer: self, as: 'relayed' }, key, record, {
+      hints: merged => [...hints.store(targets, key, merged), ...unshared.began(id)],
+      refused: limit => (refusal = limit === 'max-keys' ? 'ERR_MAX_KEYS' : 'ERR_TOO_MANY_SIBLINGS'),
+      settled: () => resume(refusal),
+      fail: failure =>
+        resume(
+          failure === 'full' ? 'ERR_QUOTA' : failure === 'overloaded' ? 'ERR_OVERLOADED' : 'ERR_IO'
+        )
+    })
+  )
+  unshared.ended(id)
+  return result
+}
+
+/** Keeps the import from running ahead of the reachable owners, as long as they make progress. */
+export async function delivered(
+  { ringPeer, clock, options }: MemberRun,
+  hintsMax: number,
+  signal: AbortSignal | undefined
+): Promise<void> {
+  const { hints } = ringPeer
+  await pause(clock, 0)
+  for (
+    let [least, stalledMs] = [Infinity, 0];
+    stalledMs < options.timeoutMs;
+    stalledMs += lookEveryMs
+  ) {
+    const behind = hints
+      .waiting()
+      .filter(
+        ({ target, count, bytes }) =>
+          ringPeer.isReachable(target) && (count > hintsMax || bytes > hints.bytesMax / 2)
+      )
+    const left = behind.reduce((sum, { count }) => sum + count, 0)
+    if (left === 0 || signal?.aborted === true) return
+    if (left < least) [least, stalledMs] = [left, 0]
+    await pause(clock, lookEveryMs)
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * An owner's role: to the protocol, a client behind a gateway looks like one that is connected
+ * here.
+ *
+ * The gateway vouches for who the client is, and this peer checks the ticket. Only durable members
+ * are believed, and only about clients. They may write every key anyway, so speaking for a client
+ * would gain them nothing.
+ */
+import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
+import type { Lane } from '../../../../dynamo/ports/network.ts'
+import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
+import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+
+interface Way {
+  readonly gateway: PeerId
+  readonly session: number
+}
+
+export class ForwardedClients {
+  readonly #parts: ForwardingParts
+  readonly #ways = new Map<PeerId, Way>()
+
+  constructor(parts: ForwardingParts) {
+    this.#parts = parts
+  }
+
+  has(client: PeerId): boolean {
+    return this.#ways.has(client)
+  }
+
+  received(gateway: PeerId, lane: Lane, { kind, peer: client, session, bytes }: Envelope): void {
+    const way = { gateway, session }
+    const known = this.#ways.get(client)
+    const isOpen = known?.gateway === gateway && known.session === session
+    if (kind === 'closed') return isOpen ? this.ended(client) : undefined
+    if (kind === 'hello') return this.#greeted(client, way, isOpen, bytes)
+    if (!isOpen) return void this.#post(client, way, 'closed', noBytes)
+    try {
+      this.#parts.handlers.frame(client, lane, bytes)
+    } catch {
+      // The client is at fault, so the gateway's connection must stay.
+      this.close(client)
+    }
+  }
+
+  send(client: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
+    const way = this.#ways.get(client)
+    return way !== undefined && this.#post(client, way, 'frame', encoded(encode), lane)
+  }
+
+  close(client: PeerId): void {
+    const way = this.#ways.get(client)
+    if (way !== undefined) this.#post(client, way, 'closed', noBytes)
+    this.ended(client)
+  }
+
+  ended(client: PeerId): void {
+    if (!this.#ways.delete(client)) return
+    this.#parts.ringPeer.gate.forwarded.delete(client)
+    this.#parts.handlers.disconnected(client)
+  }
+
+  gatewayGone(gateway: PeerId): void {
+    for (const [client, way] of this.#ways) if (way.gateway === gateway) this.ended(client)
+  }
+
+  /** A hello comes again if the answer was lost. */
+  #greeted(client: PeerId, way: Way, isOpen: boolean, hello: Uint8Array): void {
+    const { handlers, ringPeer, network, direct } = this.#parts
+    if (isOpen) return void this.#post(client, way, 'hello', handlers.helloForwarded(client))
+    if (!ringPeer.isDurable(way.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
+      return void this.#post(client, way, 'closed', noBytes)
+    this.close(client)
+    if (direct.has(client)) {
+      // The client has given up its connection to this peer, which has not noticed yet.
+      handlers.disconnected(client)
+      network.disconnect(client)
+    }
+    this.#ways.set(client, way)
+    ringPeer.gate.forwarded.add(client)
+    this.#post(client, way, 'hello', handlers.helloForwarded(client))
+    handlers.connected(client)
+  }
+
+  #post(
+    peer: PeerId,
+    { gateway, session }: Way,
+    kind: Envelope['kind'],
+    bytes: Uint8Array,
+    lane: Lane = 'request'
+  ): boolean {
+    return post(this.#parts, gateway, lane, { kind, peer, session, isForClient: true, bytes })
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * A client's role: it reaches the members that it has no connection to through a gateway.
+ *
+ * The first message opens a session, and waits for the member's hello. A member that the gateway
+ * does not reach is dialled at the next attempt, because the gateway may be the one that is cut
+ * off, or the member may be of a release that opens no envelopes.
+ */
+import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
+import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
+import { forwardedIdleMs, parcelsMax } from '../../../../dynamo/core/limits.ts'
+import type { Lane } from '../../../../dynamo/ports/network.ts'
+import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
+import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
+import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+
+/** How often a hello is sent before the member counts as out of reach. */
+const hellosMax = 2
+
+interface Session {
+  readonly gateway: PeerId
+  readonly number: number
+  isOpen: boolean
+  /** Messages that wait until it is open. */
+  readonly waiting: Uint8Array[]
+  /** Something was sent since the last look. */
+  isUsed: boolean
+  cancelTimer: () => void
+}
+
+export class ForwardedMembers {
+  readonly #parts: ForwardingParts
+  readonly #gateway: () => PeerId | undefined
+  readonly #sessions = new Map<PeerId, Session>()
+  readonly #toDial = new Set<PeerId>()
+
+  /** `gateway` gives the one to use for a new session. */
+  constructor(parts: ForwardingParts, gateway: () => PeerId | undefined) {
+    this.#parts = parts
+    this.#gateway = gateway
+  }
+
+  /** True if a message for this member, which has no connection, would go through a gateway. */
+  takes(member: PeerId): boolean {
+    if (this.#sessions.has(member)) return true
+    return (
+      !this.#toDial.has(member) &&
+      this.#parts.ringPeer.neighbourhood.isDistant(member) &&
+      this.#gateway() !== undefined
+    )
+  }
+
+  send(member: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
+    const session =
+      this.#sessions.get(member) ?? (this.takes(member) ? this.#open(member) : undefined)
+    if (session === undefined) return this.#parts.network.send(member, lane, encode)
+    session.isUsed = true
+    if (session.isOpen) return this.#post(member, session, 'frame', encoded(encode))
+    return session.waiting.length < parcelsMax && session.waiting.push(encoded(encode)) > 0
+  }
+
+  received(
+    gateway: PeerId,
+    lane: Lane,
+    { kind, peer: member, session: number, bytes }: Envelope
+  ): void {
+    const { handlers } = this.#parts
+    const session = this.#sessions.get(member)
+    if (session?.gateway !== gateway || session.number !== number) return
+    if (kind === 'closed') return this.#lost(member, session)
+    if (kind === 'frame') return session.isOpen ? handlers.frame(member, lane, bytes) : undefined
+    if (session.isOpen) return
+    if (!handlers.admit(member, bytes.slice()).admit) return this.#lost(member, session)
+    session.isOpen = true
+    this.#closeWhenIdle(member, session)
+    for (const frame of session.waiting.splice(0)) this.#post(member, session, 'frame', frame)
+    handlers.connected(member)
+  }
+
+  /** A slow link to the gateway is one to every member behind it. */
+  partMoved(gateway: PeerId): void {
+    for (const [member, session] of this.#sessions)
+      if (session.gateway === gateway && session.isOpen) this.#parts.handlers.partMoved(member)
+  }
+
+  /** The dial of a member has ended, so the next attempt goes through the gateway again. */
+  dialled(member: PeerId): void {
+    this.#toDial.delete(member)
+  }
+
+  close(member: PeerId): void {
+    const session = this.#sessions.get(member)
+    if (session === undefined) return
+    this.#post(member, session, 'closed', noBytes)
+    session.cancelTimer()
+    this.#sessions.delete(member)
+    if (session.isOpen) this.#parts.handlers.disconnected(member)
+  }
+
+  /** Without a `gateway`, all sessions end. */
+  closeAll(gateway?: PeerId): void {
+    for (const [member, session] of this.#sessions)
+      if (session.gateway === (gateway ?? session.gateway)) this.close(member)
+    this.#toDial.clear()
+  }
+
+  #open(member: PeerId): Session | undefined {
+    const gateway = this.#gateway()
+    if (gateway === undefined) return undefined
+    const number = this.#parts.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
+    const session: Session = {
+      gateway,
+      number,
+      isOpen: false,
+      waiting: [],
+      isUsed: true,
+      cancelTimer: () => undefined
+    }
+    this.#sessions.set(member, session)
+    this.#greet(member, session, 1)
+    return session
+  }
+
+  #greet(member: PeerId, session: Session, hellos: number): void {
+    const { clock, handlers, ringPeer } = this.#parts
+    const nowMs = clock.monotonicMs()
+    this.#post(member, session, 'hello', handlers.hello())
+    session.cancelTimer = clock.schedule(
+      ringPeer.detector.times.dueMs(session.gateway, nowMs, waits.replyMs) - nowMs,
+      () => {
+        handlers.step(() => ringPeer.detector.missed(session.gateway, nowMs))
+        if (hellos < hellosMax) this.#greet(member, session, hellos + 1)
+        else this.#lost(member, session)
+      }
+    )
+  }
+
+  #closeWhenIdle(member: PeerId, session: Session): void {
+    session.cancelTimer()
+    session.isUsed = false
+    session.cancelTimer = this.#parts.clock.schedule(forwardedIdleMs, () =>
+      session.isUsed ? this.#closeWhenIdle(member, session) : this.close(member)
+    )
+  }
+
+  /** Requests under way are lost with a session, so the protocol must ask others at once. */
+  #lost(member: PeerId, { isOpen }: Session): void {
+    this.close(member)
+    if (!isOpen) this.#toDial.add(member)
+    this.#parts.handlers.unreachable(member)
+  }
+
+  #post(
+    peer: PeerId,
+    { gateway, number }: Session,
+    kind: Envelope['kind'],
+    bytes: Uint8Array
+  ): boolean {
+    return post(this.#parts, gateway, 'request', {
+      kind,
+      peer,
+      session: number,
+      isForClient: false,
+      bytes
+    })
+  }
+}

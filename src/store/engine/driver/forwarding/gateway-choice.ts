@@ -1,0 +1,131 @@
+/**
+ * Which connections a client keeps. Any durable member that it is connected to is its gateway, and
+ * then it wants no other. Without one it tries two members at a time, beside its addresses to join
+ * by. With only earlier releases around it connects to all, as they expect.
+ */
+import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
+import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
+import type { ForwardingParts } from './parts.ts'
+
+/**
+ * The time after which the next member is tried, and the time for which a gateway may be a suspect
+ * before it is given up.
+ */
+const choiceMs = { next: 3000, suspect: 5000 } as const
+const gatewaysMax = 2
+
+export class GatewayChoice {
+  readonly #parts: ForwardingParts
+  /** What the protocol would be connected to. */
+  #asked: readonly WantedPeer[] = []
+  /** The members that are being tried, the latest last. */
+  #tried: readonly WantedPeer[] = []
+  /** Starts at random, so that the clients of a lost gateway spread over the others. */
+  #turn: number
+  #told = ''
+  #cancelNext: (() => void) | undefined
+  readonly #suspects = new Map<PeerId, () => void>()
+  #isStopped = false
+
+  constructor(parts: ForwardingParts) {
+    this.#parts = parts
+    this.#turn = parts.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
+  }
+
+  /** The gateways that answer. */
+  get reachable(): readonly PeerId[] {
+    return this.#gateways().filter(peer => this.#parts.ringPeer.isReachable(peer))
+  }
+
+  want(peers: readonly WantedPeer[]): void {
+    this.#asked = peers
+    this.review()
+  }
+
+  /** To be called when a connection, or who answers on it, has changed. */
+  review(): void {
+    if (this.#isStopped) return
+    const { network, direct, handlers, ringPeer, clock } = this.#parts
+    const [gateways, { reachable }] = [this.#gateways(), this]
+    if (direct.size > 0) this.#stopTrying(gateways)
+    else if (this.#cancelNext === undefined) this.#tryNext()
+    const kept = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
+    network.want(
+      gateways.length > 0
+        ? kept
+        : direct.size > 0 || this.#tried.length === 0
+          ? this.#asked
+          : this.#tried
+    )
+    for (const [peer, cancel] of this.#suspects)
+      if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer))
+        cancel()
+    // Behind a balancer, only a new connection leads to another server.
+    for (const peer of reachable.length > 0
+      ? []
+      : gateways.filter(each => !this.#suspects.has(each)))
+      this.#suspects.set(
+        peer,
+        clock.schedule(choiceMs.suspect, () => network.disconnect(peer))
+      )
+    if (reachable.join() === this.#told) return
+    this.#told = reachable.join()
+    handlers.step(() => ringPeer.useGateways(reachable))
+  }
+
+  /** A member behind a gateway has not answered. The gateway may be the one that is silent. */
+  doubt(): void {
+    const { handlers, ringPeer, clock } = this.#parts
+    for (const gateway of this.reachable)
+      handlers.step(() => ringPeer.detector.missed(gateway, clock.monotonicMs()))
+  }
+
+  /**
+   * While there is no connection, the member that is being tried stands for those that wait for
+   * their turn.
+   */
+  standIn(target: string): string {
+    const { ringPeer } = this.#parts
+    const isWaiting =
+      ringPeer.isDurable(target as PeerId) && !this.#tried.some(({ peer }) => peer === target)
+    return isWaiting ? (this.#tried.at(-1)?.peer ?? target) : target
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelNext?.()
+    for (const cancel of this.#suspects.values()) cancel()
+  }
+
+  #gateways(): readonly PeerId[] {
+    const { direct, ringPeer } = this.#parts
+    return [...direct].filter(peer => ringPeer.isDurable(peer))
+  }
+
+  #wanted(peer: PeerId): WantedPeer {
+    return { peer, addresses: this.#parts.ringPeer.view.get(peer)?.addresses ?? [] }
+  }
+
+  #tryNext(): void {
+    const { ringPeer, clock } = this.#parts
+    const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
+    const next = servers[this.#turn++ % servers.length]
+    if (next === undefined) return
+    this.#tried = [...this.#tried.filter(({ peer }) => peer !== next), this.#wanted(next)].slice(
+      -gatewaysMax
+    )
+    this.#cancelNext = clock.schedule(choiceMs.next, () => {
+      this.#cancelNext = undefined
+      this.review()
+    })
+  }
+
+  /** Several dials may have succeeded at once. */
+  #stopTrying(gateways: readonly PeerId[]): void {
+    this.#cancelNext?.()
+    this.#cancelNext = undefined
+    const surplus = this.#tried.filter(({ peer }) => gateways.indexOf(peer) >= gatewaysMax)
+    this.#tried = []
+    for (const { peer } of surplus) this.#parts.network.disconnect(peer)
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * A gateway's role: it passes envelopes between its own clients and other members, and tells each
+ * side when the other has gone.
+ */
+import { isStoreError } from '../../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
+import type { Lane } from '../../../../dynamo/ports/network.ts'
+import {
+  isClientRequest,
+  type ClientRequest
+} from '../../../../dynamo/protocol/access/client-requests.ts'
+import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
+import { readMessage, writeMessage } from '../../../../dynamo/protocol/wire/messages.ts'
+import { refusalOf } from '../../../../dynamo/protocol/wire/refusals.ts'
+import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+
+export class Gateway {
+  readonly #parts: ForwardingParts
+  /** For each client, its session with each member. */
+  readonly #sessions = new Map<PeerId, Map<PeerId, number>>()
+
+  constructor(parts: ForwardingParts) {
+    this.#parts = parts
+  }
+
+  /** The member checks the client's ticket and grants, as it does for a client of its own. */
+  fromClient(client: PeerId, envelope: Envelope): void {
+    const { ringPeer, direct } = this.#parts
+    const { peer: member, kind, session } = envelope
+    const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
+    const isThere = direct.has(member) && ringPeer.gate.members.has(member)
+    if (!isThere) {
+      // In a large cluster it may only be distant. A ping has it dialled for the client's next
+      // attempt.
+      if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello')
+        this.#parts.handlers.step(() => ringPeer.detector.ping(member))
+      return kind === 'closed' ? undefined : this.#close(client, member, session, true)
+    }
+    if (!this.#isWithinQuota(client, envelope)) return
+    if (kind === 'hello') this.#sessions.set(client, sessions.set(member, session))
+    else if (kind === 'closed' && sessions.get(member) === session) sessions.delete(member)
+    post(this.#parts, member, 'request', { ...envelope, peer: client, isForClient: false })
+  }
+
+  fromMember(member: PeerId, lane: Lane, envelope: Envelope): void {
+    const { peer: client, kind, session } = envelope
+    const sessions = this.#sessions.get(client)
+    if (sessions?.get(member) !== session) {
+      if (kind === 'closed') this.#close(client, member, session, true)
+      else this.#close(member, client, session, false)
+      return
+    }
+    if (kind === 'closed') sessions.delete(member)
+    post(this.#parts, client, lane, { ...envelope, peer: member })
+  }
+
+  disconnected(peer: PeerId, wasClient: boolean): void {
+    for (const [member, session] of this.#sessions.get(peer) ?? [])
+      this.#close(member, peer, session, false)
+    this.#sessions.delete(peer)
+    if (wasClient) return
+    for (const [client, sessions] of this.#sessions) {
+      const session = sessions.get(peer)
+      if (session !== undefined) this.#close(client, peer, session, true)
+      sessions.delete(peer)
+    }
+  }
+
+  /**
+   * A request past the client's limits is answered here, so that it takes no room on the links
+   * between servers.
+   */
+  #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
+    const { member } = this.#parts.ringPeer
+    if (member === undefined) return false
+    const { quotas, wireVersions } = member
+    const [request, nowMs] = [requestIn(envelope), this.#parts.clock.monotonicMs()]
+    if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
+    if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
+    const bytes = encoded(out =>
+      writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client))
+    )
+    post(this.#parts, client, 'request', { ...envelope, isForClient: true, bytes })
+    return false
+  }
+
+  #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
+    if (isForClient === this.#parts.ringPeer.gate.clients.has(to))
+      post(this.#parts, to, 'request', {
+        kind: 'closed',
+        peer,
+        session,
+        isForClient,
+        bytes: noBytes
+      })
+  }
+}
+
+/** A frame that cannot be read here is left to the member, which may be of a later release. */
+function requestIn({ kind, bytes }: Envelope): ClientRequest | undefined {
+  try {
+    const message = kind === 'frame' ? readMessage(bytes) : undefined
+    return message !== undefined && isClientRequest(message) ? message : undefined
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Calls the application's `iceServers` function when WebRTC needs the servers, so that TURN
+ * credentials can be short-lived.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { IceServer } from '../../../dynamo/ports/network.ts'
+import { iceServersIn, iceServersRule, type IceServersOption } from '../input/ice-servers.ts'
+import { atMost } from '../runtime/wait.ts'
+
+/**
+ * How long an answer is used, and how long a connection waits for the next. A dial by WebRTC has
+ * only four seconds in all.
+ */
+const iceMs = { fresh: 60_000, wait: 2000 } as const
+
+/** The result never rejects. While the function fails, its last answer is used. */
+export function freshIceServers(
+  option: IceServersOption,
+  clock: Clock,
+  logger: Logger
+): () => Promise<readonly IceServer[]> {
+  if (typeof option !== 'function') return async () => option
+  let servers: readonly IceServer[] = []
+  let asked: { readonly atMs: number; readonly done: Promise<void> } | undefined
+  const ask = async (): Promise<void> => {
+    const given = await Promise.resolve()
+      .then(option)
+      .then(iceServersIn)
+      // The error may quote credentials.
+      .catch(() => undefined)
+    if (given === undefined)
+      logger.warn('the function iceServers has failed', { expected: iceServersRule })
+    servers = given ?? servers
+  }
+  return async () => {
+    // By the wall clock, which goes on while a device sleeps.
+    if (asked === undefined || Math.abs(clock.wallMs() - asked.atMs) > iceMs.fresh)
+      asked = { atMs: clock.wallMs(), done: ask() }
+    await atMost(clock, iceMs.wait, asked.done)
+    return servers
+  }
+}

@@ -1,0 +1,172 @@
+/** Network callbacks: frames, connections and gossip become steps of the peer. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { greetedPeersMax } from '../../../dynamo/core/limits.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import type { Admission } from '../../../dynamo/ports/network.ts'
+import { refusalWords } from '../../../dynamo/protocol/access/gate.ts'
+import {
+  encodeHello,
+  judgeHello,
+  membersFor,
+  type ClusterConfiguration,
+  type Greeting,
+  type Refusal
+} from '../../../dynamo/protocol/membership/hello.ts'
+import { restoresSince } from '../../../dynamo/protocol/wire/versions.ts'
+import type { PeerHandlers } from './forwarding/parts.ts'
+import type { HelloSeal } from './plain-hello.ts'
+import type { Run } from './run.ts'
+
+/** The handlers of one run of a peer. */
+export function handlers(
+  run: Omit<Run, 'seal'>,
+  configuration: ClusterConfiguration,
+  seal: HelloSeal
+): PeerHandlers {
+  const {
+    platform,
+    ringPeer,
+    protocol,
+    network,
+    driver,
+    events,
+    metrics,
+    options,
+    connectivity,
+    tickets
+  } = run
+  // A greeting stays after its connection has opened: two handshakes may end before either
+  // connection is reported, and both need it.
+  const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
+  const reasons = new RecentMap<PeerId | undefined, Refusal['reason']>(greetedPeersMax)
+  /** Sessions through a gateway are no connections to an application. */
+  const announced = new Set<PeerId>()
+  const admit = (peer: PeerId, hello: Uint8Array, isForwarded: boolean): Admission => {
+    reasons.take(peer)
+    // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
+    const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
+    const judged = judgeHello(
+      configuration,
+      peer,
+      () => seal.open(peer, hello),
+      platform.verifier,
+      nowMs
+    )
+    if ('refusal' in judged) return { admit: false, ...judged.refusal }
+    const refusal = ringPeer.gate.refusal(
+      peer,
+      judged.greeting,
+      platform.clock.wallMs(),
+      isForwarded
+    )
+    if (refusal !== undefined) {
+      reasons.set(peer, refusal.reason)
+      return { admit: false, code: refusal.code, message: refusal.message }
+    }
+    // Only a client learns the members this way, and only from a server.
+    const takesMembers = ringPeer.gate.isClient && judged.greeting.member.durable
+    admitted.set(peer, takesMembers ? judged.greeting : { ...judged.greeting, members: [] })
+    const { restoredAtMs: atMs, backupAgeMs = 0, lostAgesMs = [] } = judged.greeting
+    if (takesMembers && atMs !== undefined)
+      connectivity.onRestore?.({
+        atMs,
+        lostSpansMs: lostAgesMs.map(ageMs => platform.clock.wallMs() - ageMs),
+        backupAtMs: backupAgeMs && platform.clock.wallMs() - backupAgeMs
+      })
+    return { admit: true }
+  }
+  const restoreFor = (guest: Greeting | undefined): Partial<Greeting> => {
+    if (connectivity.ownRestore === undefined || (guest?.version ?? 0) < restoresSince) return {}
+    const { atMs, backupAtMs, lostSpansMs = [] } = connectivity.ownRestore
+    const ageOf = (timeMs: number): number =>
+      Math.max(Math.ceil(platform.clock.wallMs() - timeMs), 1)
+    return {
+      restoredAtMs: atMs,
+      backupAgeMs: backupAtMs && ageOf(backupAtMs),
+      lostAgesMs: lostSpansMs.map(ageOf)
+    }
+  }
+  const ownHello = (guest: PeerId | undefined, isForwarded: boolean): Uint8Array => {
+    const [member, time] = [ringPeer.membership.record, ringPeer.time]
+    if (member === undefined)
+      throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
+    const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined
+    // A gateway has told its client the members, but may not know of a restore.
+    const members =
+      greeting === undefined || isForwarded ? [] : membersFor(greeting, ringPeer.membership.shared)
+    return seal.close(
+      ringPeer.self,
+      encodeHello(configuration, {
+        member,
+        timeMs: time.latestMs,
+        members,
+        ...restoreFor(greeting)
+      })
+    )
+  }
+  return {
+    hello: guest => ownHello(guest, false),
+    helloForwarded: client => ownHello(client, true),
+    admit: (peer, hello) => admit(peer, hello, false),
+    admitForwarded: (peer, hello) => admit(peer, hello, true),
+    heard: peer => driver.step(() => ringPeer.detector.heard(peer)),
+    step: step => {
+      driver.step(step)
+      connectivity.changed()
+    },
+    frame: (peer, _lane, frame) => driver.frame(peer, frame),
+    partMoved: peer =>
+      driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
+    connected: peer => {
+      connectivity.connected()
+      const greeting = admitted.get(peer)
+      driver.step(() => ringPeer.connected(peer, greeting))
+      const connection = ringPeer.gate.forwarded.has(peer)
+        ? undefined
+        : network.connections().find(candidate => candidate.peer === peer)
+      if (connection === undefined) return
+      announced.add(peer)
+      events.emit('connection:opened', connection)
+    },
+    disconnected: peer => {
+      connectivity.disconnected()
+      driver.step(() => ringPeer.disconnected(peer))
+      if (announced.delete(peer)) events.emit('connection:closed', { peer })
+    },
+    refused: (peer, refusal) => {
+      metrics.count('hello.refused')
+      if (refusal.by === 'other' && refusal.message === refusalWords.cutOff) tickets?.cutOff()
+      else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
+      // If this peer refuses members and has no other connection, the cluster has rotated its
+      // secret: this peer is the one locked out.
+      const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
+      if (
+        (!refusal.isGuest || (isMember && !connectivity.isOnline)) &&
+        connectivity.refused(peer, refusal)
+      )
+        return
+      const { code, message } = refusal
+      // A restore or a change of rights ends tickets on purpose, and their devices fetch new ones.
+      if (refusal.by === 'self' && reasons.get(peer) === 'cut off')
+        options.logger.info('a device was sent for a new ticket', { peer })
+      else options.logger.warn('a peer was refused', { peer, code, message })
+      events.emit('peer:refused', { peer, code, message })
+    },
+    edgeAddresses: peer =>
+      peer !== ringPeer.self && ringPeer.isDurable(peer)
+        ? (ringPeer.view.get(peer)?.addresses ?? [])
+        : [],
+    clients: ringPeer.gate.clients,
+    isClient: ringPeer.gate.isClient,
+    canWait: () => ringPeer.gate.isClient && !connectivity.hasUnsentWork(),
+    distant: peer =>
+      ringPeer.neighbourhood.isDistant(peer) ? ringPeer.view.get(peer)?.addresses : undefined,
+    unreachable: peer => driver.step(() => ringPeer.detector.unreachable(peer)),
+    gossip: (peer, bytes) =>
+      driver.step(() =>
+        ringPeer.gate.isMember(peer) ? ringPeer.member?.gossip.receive(peer, bytes) : 'ignore'
+      ) ?? 'ignore',
+    addresses: addresses => protocol.announce(addresses)
+  }
+}

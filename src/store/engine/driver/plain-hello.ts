@@ -1,0 +1,55 @@
+/** The hello of a cluster without a secret. `hello-seal.ts` has the format, and the other kind. */
+import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+
+/**
+ * How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed
+ * hello cannot, for it never has 8 keys.
+ */
+const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
+
+export interface HelloSeal {
+  /** Encrypts the hello of `self`. */
+  close(self: PeerId, hello: Uint8Array): Uint8Array
+  /**
+   * Decrypts the hello of `peer`.
+   *
+   * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster;
+   * `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
+   */
+  open(peer: PeerId, sealed: Uint8Array): Uint8Array
+}
+
+export const noSeal: HelloSeal = {
+  close: (_self, hello) => concatBytes(Uint8Array.of(0), hello),
+  open: (_peer, sealed) => {
+    if (keysOfHello(sealed) === 0) return sealed.subarray(1)
+    throw refused('the peer was given a secret, and this cluster has none')
+  }
+}
+
+/** For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for one of release ab2b810. */
+export function keysOfHello(sealed: Uint8Array): number {
+  if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart))
+    throw firstRelease()
+  return sealed[0] ?? 0
+}
+
+export function refused(why: string): StoreError {
+  return new StoreError('ERR_NOT_ADMITTED', `Not admitted: ${why}.`)
+}
+
+/**
+ * Both peers log these words, so they do not say which of the two is "this" one. They tell a
+ * stranger nothing about the cluster.
+ */
+function firstRelease(): StoreError {
+  return new StoreError(
+    'ERR_WIRE_UNSUPPORTED',
+    'One of the two peers runs release ab2b810 of dynamesh, ' +
+      'which cannot talk to later releases. ' +
+      'Stop that peer, upgrade it, and start it again on the same storage: its data is kept. ' +
+      'See docs/upgrading.md.'
+  )
+}

@@ -1,0 +1,365 @@
+/**
+ * What the store asks of the protocol, by name. The folders that serve callers know the protocol
+ * only through this class, so its inner parts can change without them.
+ */
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
+import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
+import type { Position } from '../../../dynamo/protocol/feed/cursor.ts'
+import { Follower } from '../../../dynamo/protocol/feed/follower.ts'
+import { spawn } from '../../../dynamo/protocol/machine/task.ts'
+import { takeMintingId } from '../../../dynamo/protocol/membership/minting-id.ts'
+import { backupFlushesSince, turnsSince } from '../../../dynamo/protocol/wire/versions.ts'
+import {
+  isFullReplica,
+  areUnproven,
+  ownersOf,
+  partitionOfKey,
+  partitionOfList
+} from '../../../dynamo/protocol/partition/routing.ts'
+import type { Watched } from '../../../dynamo/protocol/requests/watched.ts'
+import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
+import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
+import { countedOwners, writeQuorum } from './counted-peers.ts'
+import type { Driver } from './driver.ts'
+import { mayHaveOrphans } from '../../../dynamo/protocol/serverless/orphans.ts'
+
+/** A read of one key, or of one page of a list. */
+type ReadCall = Parameters<RingPeer['reads']['start']>[1]
+
+/** Tells a caller that its step threw. */
+type Failed = (error: StoreError) => void
+
+/** A server answers sooner, since it gives its bucket `streamWaitMs`. A client lacks that limit. */
+const backupFlushMs = 6000
+
+export class Protocol {
+  readonly #peer: RingPeer
+  readonly #driver: Driver
+  readonly #startedWallMs: number
+
+  constructor(ringPeer: RingPeer, driver: Driver, startedWallMs: number) {
+    this.#startedWallMs = startedWallMs
+    this.#peer = ringPeer
+    this.#driver = driver
+  }
+
+  get peerId(): PeerId {
+    return this.#peer.self
+  }
+
+  /** Names this peer's storage. It changes when the storage was emptied or rolled back. */
+  get replicaId(): ReplicaId {
+    return this.#peer.membership.record?.replica ?? ('0'.repeat(16) as ReplicaId)
+  }
+
+  /** The members that this peer knows. */
+  get members(): RingPeer['view'] {
+    return this.#peer.view
+  }
+
+  /** The other members that are connected, and answer. */
+  get onlineMembers(): readonly PeerId[] {
+    const peer = this.#peer
+    return peer.view.present.filter(
+      other => peer.detector.isConnected(other) && peer.isReachable(other)
+    )
+  }
+
+  get isCatchingUp(): boolean {
+    return this.#peer.member?.catchUp.isUnderWay ?? false
+  }
+
+  /** True for a peer with a client's ticket. */
+  get isClient(): boolean {
+    return this.#peer.gate.isClient
+  }
+
+  /** True for a peer that may evict and revoke others. */
+  get isOperator(): boolean {
+    return this.#peer.gate.isOperator(this.#peer.membership.record?.ticket)
+  }
+
+  /** True from the beginning of this peer's departure on. */
+  get isLeaving(): boolean {
+    return this.#peer.status === 'leaving' || this.#peer.status === 'left'
+  }
+
+  /** True once this peer has exchanged views with a member. */
+  get knowsMembers(): boolean {
+    return this.#peer.membership.knowsMembers
+  }
+
+  /**
+   * True for a joining peer that has met no member yet. It sees itself as the whole cluster, so it
+   * must not report keys as absent.
+   */
+  get hasMetNobody(): boolean {
+    return this.#peer.status === 'joining' && this.#peer.view.size <= 1
+  }
+
+  /** True while no other peer owns a partition. */
+  get isOnlyOwner(): boolean {
+    return this.#peer.ring().members.every(({ peerId }) => peerId === this.#peer.self)
+  }
+
+  /** True for a member of a fully replicated ring, whose own replica answers its calls. */
+  get isFullReplica(): boolean {
+    return isFullReplica(this.#peer)
+  }
+
+  /** True for a server that has the only replica of every key. */
+  get isLoneServer(): boolean {
+    const peer = this.#peer.member
+    return peer !== undefined && this.isOnlyOwner && peer.isDurable(peer.self) && peer.isSteady
+  }
+
+  /** How often this peer was away for so long that tombstones may have been reaped. */
+  get absences(): number {
+    return this.#peer.absence.count
+  }
+
+  get tombstoneGraceMs(): number {
+    return this.#peer.time.graceMs
+  }
+
+  /**
+   * How far this peer's wall clock is ahead of the servers'. The time less this lead decides
+   * whether a value is overdue.
+   */
+  get clockLeadMs(): number {
+    return this.#peer.clocks.leadNowMs
+  }
+
+  /**
+   * The latest cluster time that this peer has heard. One that is back from a long absence adopts
+   * that time only when it has rejoined, but what it remembers is old at once.
+   */
+  get clusterMs(): number {
+    return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.toldMs ?? 0)
+  }
+
+  /** True while this peer serves none of its copies, because it may have missed deletes. */
+  get isClosed(): boolean {
+    return this.#peer.isClosed()
+  }
+
+  /** The number of keys in this peer's replica. */
+  get keys(): number {
+    return this.#peer.member?.index.keys ?? 0
+  }
+
+  /** Bytes of values in one part of a record. */
+  get partBytesMax(): number {
+    return this.#peer.partBytesMax
+  }
+
+  partitionOf(key: Uint8Array): number {
+    return partitionOfKey(this.#peer.ring(), key)
+  }
+
+  owners(key: Uint8Array): readonly PeerId[] {
+    return ownersOf(this.#peer, key)
+  }
+
+  /** The owners that count for a default quorum. */
+  countedOwners(key: Uint8Array): readonly PeerId[] {
+    return countedOwners(this.#peer, key)
+  }
+
+  /** True if the replies of these peers, this browser among them, prove too little. */
+  isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
+    if (!replied.includes(this.peerId)) return false
+    return areUnproven(this.#peer, this.partitionOf(key), replied, () => this.holds(key))
+  }
+
+  /** True if the owners of the list have said that they never received its partition. */
+  isOrphaned(list: Uint8Array): boolean {
+    const { orphans } = this.#peer
+    return orphans.size > 0 && orphans.has(partitionOfList(this.#peer.ring(), listPrefix(list)))
+  }
+
+  /** True if a cached copy of the key may be its last copy, because its owners are gone. */
+  mayHaveLastCopy(key: Uint8Array): boolean {
+    const { orphans } = this.#peer
+    return (
+      (orphans.size > 0 && orphans.has(this.partitionOf(key))) ||
+      (!this.isClient && mayHaveOrphans(this.#peer))
+    )
+  }
+
+  /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
+  orderingCoordinators(key: Uint8Array): readonly PeerId[] {
+    if (this.isFullReplica) return []
+    const peer = this.#peer
+    const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
+    return this.owners(key)
+      .filter(owner => peer.isDurable(owner) && peer.isReachable(owner) && !peer.isJoining(owner))
+      .filter(owner => peer.wireVersions.with(owner) >= turnsSince)
+      .toSorted((a, b) => isFar(a) - isFar(b))
+  }
+
+  /** W for a put that need not meet `w` exactly. */
+  writeQuorum(key: Uint8Array, w: number): number {
+    return writeQuorum(this.#peer, key, w)
+  }
+
+  /** True while this peer owes its copy of the key to an owner. */
+  hasHint(key: Uint8Array): boolean {
+    return this.#peer.member?.hints.holds(key) === true
+  }
+
+  /** True for a key whose copy is in this peer's replica, or is about to be. */
+  holds(key: Uint8Array): boolean {
+    const peer = this.#peer.member
+    if (peer === undefined) return false
+    const { serving, next } = peer.rings()
+    const partition = partitionOfKey(next, key)
+    const isOwner = next.isOwner(peer.self, partition) && serving.isOwner(peer.self, partition)
+    // A list item that other owners lack needs a kept copy too, so that a range read finds it.
+    if (partsOf(key) !== undefined && peer.hints.holds(key)) return false
+    return isOwner && peer.status === 'up' && !peer.gaps.isIn(partition)
+  }
+
+  /** True unless this peer has become an owner of the key without receiving its partition. */
+  hasReceived(key: Uint8Array): boolean {
+    return this.#peer.member?.lineage.isOrphaned(this.partitionOf(key)) !== true
+  }
+
+  /** Begins a read. Its outcome settles the call with this number. */
+  read(call: number, read: ReadCall, failed: Failed): void {
+    this.#driver.begin(() => this.#peer.reads.start(call, read), failed)
+  }
+
+  /** Begins a write. Its outcome settles the call with this number. */
+  put(call: number, put: PutCall, failed: Failed): void {
+    this.#driver.begin(() => this.#peer.put(call, put), failed)
+  }
+
+  /** Ends the read or write of a caller who no longer waits. */
+  abandon(call: number): void {
+    this.#peer.abandon(call)
+  }
+
+  /** Subscribes to changes at an owner, unless this peer has done so already. */
+  follow(watched: Watched): void {
+    this.#driver.step(() => this.#peer.watches.follow(watched))
+  }
+
+  unfollow(watched: Watched): void {
+    this.#peer.watches.unfollow(watched)
+  }
+
+  /** True while an owner sends notifications. */
+  isFollowed(watched: Watched): boolean {
+    return this.#peer.watches.isFollowed(watched)
+  }
+
+  /**
+   * Begins to read the feed of the list with this prefix. The event `watched-changed` with this
+   * name tells of each page.
+   */
+  followList(prefix: Uint8Array, start: Position | 'now', name: string, r: number): Follower {
+    const anyItem = concatBytes(prefix, Uint8Array.of(0))
+    const isOneOwnerEnough = (): boolean => Math.min(r, this.countedOwners(anyItem).length) <= 1
+    const follower = new Follower(this.#peer, { prefix, start, name, isOneOwnerEnough })
+    this.#driver.step(() => this.#peer.followers.add(follower))
+    return follower
+  }
+
+  /** The reader has dealt with the follower's page. */
+  proceed(follower: Follower): void {
+    this.#driver.step(() => follower.proceed())
+  }
+
+  unfollowList(follower: Follower): void {
+    this.#driver.step(() => this.#peer.followers.delete(follower))
+  }
+
+  /** Enters a visitor of this peer into a room, changes it, or says that it is still there. */
+  showVisitor(...visitor: Parameters<RingPeer['rooms']['show']>): void {
+    this.#driver.step(() => this.#peer.rooms.show(...visitor))
+  }
+
+  /** A room in which this peer has a visitor. */
+  roomState(room: Uint8Array): ReturnType<RingPeer['rooms']['stateOf']> {
+    return this.#peer.rooms.stateOf(room)
+  }
+
+  /** The owner that sends them, which may be this peer. */
+  leaseOwner(watched: Watched): PeerId | undefined {
+    return this.#peer.watches.ownerOf(watched)
+  }
+
+  /**
+   * Asks the connected servers to send their commits to their continuous backups. Returns a check
+   * that each has answered, or has let its time pass.
+   */
+  flushBackups(): () => boolean {
+    const peer = this.#peer
+    const servers = new Set(
+      this.onlineMembers.filter(
+        other => peer.isDurable(other) && peer.wireVersions.with(other) >= backupFlushesSince
+      )
+    )
+    this.#driver.step(() => {
+      for (const server of servers)
+        spawn(
+          peer.rpc.call(
+            server,
+            id => ({ type: 'flush-backup', id }),
+            'flushed-backup',
+            backupFlushMs
+          ),
+          () => servers.delete(server)
+        )
+    })
+    return () => servers.size === 0
+  }
+
+  /** From now on, this server answers `flushBackups` when `flush` has resolved. It must not reject. */
+  serveBackupFlushes(flush: () => Promise<void>): void {
+    const flushes = this.#peer.member?.backupFlushes
+    if (flushes) flushes.flush = answer => void flush().then(() => this.#driver.step(answer))
+  }
+
+  /** Reports a row that was found damaged outside the protocol, so that other owners refill it. */
+  damaged(row: Uint8Array): void {
+    this.#driver.step(() => this.#peer.damaged.found([row]))
+  }
+
+  start(): void {
+    this.#driver.step(() => this.#peer.start())
+  }
+
+  /** Tells the cluster where this peer can be dialled. */
+  announce(addresses: readonly string[]): void {
+    this.#driver.step(() => this.#peer.membership.setAddresses(addresses))
+  }
+
+  /** Shows a renewed ticket to the connected peers. */
+  present(ticket: Parameters<RingPeer['gate']['present']>[0]): void {
+    this.#driver.step(() => this.#peer.gate.present(ticket))
+  }
+
+  /** Sends what was held back, because the network is about to end. */
+  releaseSpares(): void {
+    this.#driver.step(() => this.#peer.member?.spares.releaseAll())
+  }
+
+  /**
+   * Stores the sums of the partitions, and takes no further step. Resolves when the storage is
+   * idle.
+   */
+  stop(): Promise<void> {
+    this.#driver.step(() => this.#peer.member?.index.sums.rest())
+    return this.#driver.stop()
+  }
+
+  /** The last write of a run: it lets the next one mint its dots under the same id. */
+  mintingIdRow(): StorageOperation {
+    return this.#peer.member?.mintingIdRow(this.#startedWallMs) ?? takeMintingId
+  }
+}

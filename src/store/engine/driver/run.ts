@@ -1,0 +1,55 @@
+/** The parts of a started peer. Functions pick from it what they need. */
+import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Metrics } from '../../../dynamo/ports/metrics.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
+import type { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
+import type { TicketHolder } from '../access/ticket-holder.ts'
+import type { CheckedPeerOptions } from '../input/options.ts'
+import type { JoiningNetwork, Platform } from '../runtime/platform.ts'
+import type { Calls } from './calls.ts'
+import type { Connectivity } from './connectivity.ts'
+import type { Driver } from './driver.ts'
+import type { PeerEventEmitter } from './peer-events.ts'
+import type { Protocol } from './protocol.ts'
+
+/**
+ * A peer on an open storage. A peer that loses its storage begins a new run when it has reopened
+ * it.
+ */
+export interface Run {
+  readonly platform: Platform
+  readonly clock: Clock
+  readonly random: Random
+  readonly options: CheckedPeerOptions
+  /** The same in all runs of a peer. */
+  readonly metrics: Metrics
+  /** The same in all runs of a peer. */
+  readonly events: PeerEventEmitter
+  readonly storage: Storage
+  readonly network: JoiningNetwork
+  /**
+   * The protocol's own state. Only `engine/`, `cluster/`, `operations/`, `local/unsent.ts` and
+   * `disk/earlier-releases/client-hints.ts` read it; all others ask `protocol`.
+   */
+  readonly ringPeer: RingPeer
+  readonly protocol: Protocol
+  readonly driver: Driver
+  readonly calls: Calls
+  readonly connectivity: Connectivity
+  /** Only in a cluster with an authority. */
+  readonly tickets: TicketHolder | undefined
+  /** Seals the contexts that callers get. */
+  readonly seal: ContextSeal
+}
+
+export interface MemberRun extends Run {
+  readonly ringPeer: MemberPeer
+}
+
+/** False for a client, which cannot take copies. */
+export function isMemberRun(run: Run): run is MemberRun {
+  return run.ringPeer.member !== undefined && !run.protocol.isClient
+}

@@ -1,0 +1,42 @@
+/** What the outbox asks about durable peers: whether there are any, and what they hold of a key. */
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { all, spawn } from '../../../dynamo/protocol/machine/task.ts'
+import { ownersOf, waits } from '../../../dynamo/protocol/partition/routing.ts'
+import { fetchOf } from '../../../dynamo/protocol/wire/messages.ts'
+import type { Run } from './run.ts'
+
+type Parts = Pick<Run, 'ringPeer' | 'driver'>
+
+/** True if the ring has a durable member, whether or not it answers. */
+export function hasServers({ ringPeer }: Parts): boolean {
+  return ringPeer.ring().members.some(({ peerId }) => ringPeer.isDurable(peerId))
+}
+
+/** The durable owners of a key that answer. */
+export function reachableServers({ ringPeer }: Parts, key: Uint8Array): readonly PeerId[] {
+  return ownersOf(ringPeer, key).filter(
+    owner => ringPeer.isDurable(owner) && ringPeer.isReachable(owner)
+  )
+}
+
+/**
+ * The copies that those owners hold, without their values. A read cannot tell this, because it
+ * merges them with the copies of tabs.
+ */
+export function serverCopies(parts: Parts, key: Uint8Array): Promise<readonly StoredRecord[]> {
+  const { driver, ringPeer } = parts
+  const ask = (server: PeerId) =>
+    ringPeer.rpc.call(server, id => fetchOf(id, key, undefined, true), 'fetched', waits.replyMs)
+  return new Promise((resolve, reject) => {
+    const askAll = (): void =>
+      spawn(all(reachableServers(parts, key), ask), replies =>
+        resolve(
+          replies.flatMap(reply =>
+            typeof reply === 'string' || reply.record === undefined ? [] : [reply.record]
+          )
+        )
+      )
+    driver.begin(askAll, reject)
+  })
+}

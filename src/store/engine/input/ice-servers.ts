@@ -1,0 +1,59 @@
+/**
+ * The option `iceServers`. It is checked at the start, because WebRTC would throw only at a dial,
+ * where nobody sees it.
+ */
+import { iceServersMax } from '../../../dynamo/core/limits.ts'
+import type { IceServer } from '../../../dynamo/ports/network.ts'
+import type { OptionReader } from '../../support/option-reader.ts'
+
+/** A function is checked each time that it is called. */
+export type IceServersOption = readonly IceServer[] | (() => unknown)
+
+/** Problems are reported without quoting the option, which holds credentials. */
+export const iceServersRule: string = `an array of at most ${iceServersMax} of { urls: 'stun:host' } or { urls: 'turn:host', username, credential }`
+
+export function iceServersOption(reader: OptionReader): IceServersOption {
+  const given = reader.get('iceServers') ?? []
+  const servers =
+    typeof given === 'function'
+      ? (given as () => unknown)
+      : reader.check('iceServers', () => iceServersIn(given))
+  if (servers === undefined)
+    reader.problem(
+      'ERR_OPTIONS',
+      `iceServers must be ${iceServersRule}, or a function that gives one`
+    )
+  return servers ?? []
+}
+
+/** A copy of `given`; `undefined` if it is no valid list. */
+export function iceServersIn(given: unknown): readonly IceServer[] | undefined {
+  const servers =
+    Array.isArray(given) && given.length <= iceServersMax ? Array.from(given, iceServer) : undefined
+  return servers?.every(server => server !== undefined) === true ? servers : undefined
+}
+
+function iceServer(given: unknown): IceServer | undefined {
+  const {
+    urls: named,
+    username,
+    credential
+  } = (given ?? {}) as Partial<Record<keyof IceServer, unknown>>
+  const urls: readonly unknown[] = [named].flat()
+  if (urls.length === 0 || !urls.every(isIceUrl)) return undefined
+  if (urls.every(url => url.startsWith('stun'))) return { urls }
+  return typeof username === 'string' &&
+    typeof credential === 'string' &&
+    username !== '' &&
+    credential !== ''
+    ? { urls, username, credential }
+    : undefined
+}
+
+function isIceUrl(url: unknown): url is string {
+  return (
+    typeof url === 'string' &&
+    /^(stuns?:[^\s/?@]+|turns?:[^\s/?@]+(\?transport=(udp|tcp))?)$/.test(url) &&
+    URL.canParse(url.replace(':', '://'))
+  )
+}

@@ -1,0 +1,566 @@
+/**
+ * The options of a peer and of its requests: read once, checked once, all problems reported
+ * together.
+ */
+import { isStep } from '../../support/write-step.ts'
+import { type RequestId, isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
+import {
+  clusterKeysMax,
+  evictAfterMsDefault,
+  joinAddressesMax,
+  keysMaxDefault,
+  nameBytesMax,
+  partitionsMax,
+  partitionsMin,
+  rangeLimitMax,
+  replicasMax,
+  timeoutMsMax,
+  tombstoneGraceMsDefault,
+  tombstoneGraceMsMin,
+  weightMax
+} from '../../../dynamo/core/limits.ts'
+import { bareToken, withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
+import type { UserLimit } from '../../../dynamo/core/members/user-limit.ts'
+import type { WriteCheck } from '../../../dynamo/core/write-check.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import { currentAuthor, type Author } from '../../support/write-author.ts'
+import { iceServersOption, type IceServersOption } from './ice-servers.ts'
+import { proxiesOption } from './proxies.ts'
+import { relaysOption } from './relays.ts'
+import type { TicketSource } from '../../api/access.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import type { Platform } from '../runtime/platform.ts'
+import { partBytes } from '../../support/key-input.ts'
+import { pastedAddresses } from './pasted-addresses.ts'
+import { meantSecret, secretRefusal } from './secret.ts'
+import { kindOf } from '../../support/text.ts'
+import type { SupersededWrite } from '../../../dynamo/core/versions/record.ts'
+import { isFullyReplicated, replicasOfAll } from '../../../dynamo/core/ring/full-replication.ts'
+
+/** {@link PeerOptions} with every default filled in. */
+export interface CheckedPeerOptions {
+  readonly cluster: string
+  /** The first is the new one. */
+  readonly secrets: readonly string[]
+  readonly authorities: readonly PeerId[]
+  readonly ticket: string | TicketSource | undefined
+  /** True if the cluster has neither a secret nor an authority, and is not open. */
+  readonly isLocalOnly: boolean
+  readonly join: readonly string[]
+  readonly relays: readonly string[]
+  readonly storage: string | Storage
+  readonly partitions: number
+  readonly replicas: number
+  readonly r: number
+  readonly w: number
+  readonly timeoutMs: number
+  readonly weight: number
+  readonly durable: boolean
+  readonly zone: string | undefined
+  readonly listen: readonly string[]
+  readonly announce: readonly string[]
+  readonly relay: boolean
+  readonly proxies: readonly string[]
+  readonly iceServers: IceServersOption
+  readonly storageBytesMax: number | undefined
+  readonly keysMax: number
+  readonly keptBytesMax: number | undefined
+  readonly evictAfterMs: number
+  readonly settleMs: number
+  readonly tombstoneGraceMs: number
+  readonly logger: Logger
+  /** It is here so that it lasts through all runs of the peer (`operations/write-check.ts`). */
+  readonly writeCheck: WriteCheck
+  /** Likewise (`operations/user-connections.ts`). */
+  readonly userLimit: UserLimit
+  /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
+  readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
+}
+
+const PEER_OPTIONS = [
+  'cluster',
+  'secret',
+  'authority',
+  'ticket',
+  'open',
+  'join',
+  'relays',
+  'storage',
+  'tabs',
+  'partitions',
+  'replicas',
+  'r',
+  'w',
+  'timeoutMs',
+  'weight',
+  'durable',
+  'zone',
+  'listen',
+  'announce',
+  'relay',
+  'proxies',
+  'iceServers',
+  'storageBytesMax',
+  'keysMax',
+  'keptBytesMax',
+  'evictAfterMs',
+  'settleMs',
+  'tombstoneGraceMs',
+  'logger'
+] as const
+
+const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
+
+/**
+ * Checks the options of a peer. Parsing addresses takes libp2p, so only the engine gives
+ * `checkAddresses` ({@link addressCheck}).
+ *
+ * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no
+ * `join` address is usable): the code of the first problem, with all problems in message and
+ * details
+ */
+export function checkPeerOptions(
+  { defaults }: Pick<Platform, 'defaults'>,
+  options: unknown,
+  checkAddresses?: (reader: OptionReader, checked: CheckedPeerOptions) => void
+): CheckedPeerOptions {
+  const reader = new OptionReader(
+    'createPeer options',
+    options === undefined ? {} : options,
+    PEER_OPTIONS
+  )
+  if (reader.get('cluster') === undefined)
+    reader.problem('ERR_OPTIONS', 'cluster is missing: name the cluster')
+  const replicas =
+    reader.get('replicas') === 'all' ? replicasOfAll : reader.integer('replicas', 3, 1, replicasMax)
+  const isFull = isFullyReplicated({ replicas })
+  const quorum = isFull ? 1 : Math.min(2, replicas)
+  const settleMs = reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER)
+  const secrets = secretsOption(reader)
+  const authority = authorityOptions(reader)
+  const isLocalOnly =
+    secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
+  // Other peers should not wait for a peer that loses its data on exit.
+  const keepsData = reader.get('storage') !== 'memory'
+  const checked: CheckedPeerOptions = {
+    cluster: reader.text('cluster', 'unnamed', nameBytesMax),
+    secrets,
+    ...authority,
+    isLocalOnly,
+    join: joinOption(reader, 'join'),
+    relays: relaysOption(reader, secrets),
+    storage: storageOption(reader),
+    partitions: partitionsOption(reader),
+    replicas,
+    r: quorumOption(reader, 'r', quorum, replicas),
+    w: quorumOption(reader, 'w', quorum, replicas),
+    timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
+    weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
+    durable: reader.boolean('durable', keepsData && defaults.durable),
+    zone: zoneOption(reader),
+    listen: reader.texts(
+      'listen',
+      isLocalOnly ? defaults.listenLocally : defaults.listen,
+      joinAddressesMax
+    ),
+    announce: addressesIn(reader, 'announce', reader.texts('announce', [], joinAddressesMax)),
+    relay: reader.boolean('relay', defaults.relay),
+    proxies: proxiesOption(reader),
+    iceServers: iceServersOption(reader),
+    storageBytesMax: storageBytesOption(reader, defaults.storageBytesMax),
+    keysMax: reader.integer('keysMax', keysMaxDefault, 1, Number.MAX_SAFE_INTEGER),
+    keptBytesMax: reader.integer('keptBytesMax', undefined, 0, Number.MAX_SAFE_INTEGER),
+    evictAfterMs: reader.integer(
+      'evictAfterMs',
+      evictAfterMsDefault,
+      1000,
+      Number.MAX_SAFE_INTEGER
+    ),
+    settleMs: isFull ? 0 : settleMs,
+    tombstoneGraceMs: reader.integer(
+      'tombstoneGraceMs',
+      tombstoneGraceMsDefault,
+      tombstoneGraceMsMin,
+      Number.MAX_SAFE_INTEGER
+    ),
+    logger: loggerOption(reader),
+    writeCheck: { judge: undefined },
+    userLimit: {},
+    written: {
+      secrets: [reader.get('secret') ?? []].flat() as string[],
+      zone: reader.get('zone') as string | undefined
+    }
+  }
+  if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
+    reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
+  checkAddresses?.(reader, checked)
+  reader.finish()
+  return checked
+}
+
+function quorumOption(
+  reader: OptionReader,
+  name: 'r' | 'w',
+  fallback: number,
+  replicas: number
+): number {
+  return reader.integer(name, fallback, 1, Math.min(replicas, replicasMax), 'ERR_QUORUM_RANGE')
+}
+
+function joinOption(reader: OptionReader, name: string): readonly string[] {
+  const given = reader.get(name)
+  return addressesIn(
+    reader,
+    name,
+    typeof given === 'string' ? [given] : reader.texts(name, [], joinAddressesMax)
+  ).map(onOwnOrigin)
+}
+
+/** A multiaddr begins with one of these protocols. */
+const MULTIADDR =
+  /^\/(?:ip[46]|ip6zone|dns[46]?|dnsaddr|p2p|p2p-circuit|webrtc|unix|memory)(?:\/|$)/
+
+/** In a page or a worker, a path such as `/mesh` is a URL of its own origin. */
+function onOwnOrigin(address: string): string {
+  const origin = (globalThis as { readonly location?: { readonly origin: string } }).location
+    ?.origin
+  const isPath = /^\/(?!\/)/.test(address) && !MULTIADDR.test(address)
+  return isPath && origin?.startsWith('http') === true ? origin + address : address
+}
+
+function addressesIn(
+  reader: OptionReader,
+  name: string,
+  texts: readonly string[]
+): readonly string[] {
+  const addresses = texts.flatMap(pastedAddresses)
+  if (addresses.length > joinAddressesMax)
+    reader.problem('ERR_OPTIONS', `${name} must have at most ${joinAddressesMax} addresses`)
+  return addresses.slice(0, joinAddressesMax)
+}
+
+function zoneOption(reader: OptionReader): string | undefined {
+  const given = reader.get('zone')
+  if (given === undefined) return undefined
+  return reader.text(
+    'zone',
+    'unnamed',
+    nameBytesMax,
+    typeof given === 'string' ? withoutExactMark(given) : given
+  )
+}
+
+/** A wrong authority is not quoted: it may be the key. */
+function authorityOptions(
+  reader: OptionReader
+): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
+  const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
+  if (given === undefined && ticket === undefined) return { authorities: [], ticket }
+  const authorities = (
+    typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)
+  ).map(text => bareToken(text) as PeerId)
+  if (authorities.length === 0 || !authorities.every(isKeyId))
+    reader.problem(
+      'ERR_OPTIONS',
+      'authority must be what authorityOf(key) returns, and never the key itself'
+    )
+  if (typeof ticket !== 'string' && typeof ticket !== 'function')
+    reader.problem(
+      'ERR_OPTIONS',
+      `ticket must be a text or a function that fetches one, got ${kindOf(ticket)}`
+    )
+  if (reader.get('secret') !== undefined || reader.get('open') === true)
+    reader.problem('ERR_OPTIONS', 'a cluster with an authority has no secret and is not open')
+  return { authorities, ticket: ticket as string | TicketSource }
+}
+
+/** Returns the valid secrets. Invalid ones are reported without being quoted. */
+function secretsOption(reader: OptionReader): readonly string[] {
+  const given = reader.get('secret')
+  if (given === undefined) return []
+  const secrets = Array.isArray(given) ? (given as readonly unknown[]) : [given]
+  if (secrets.length === 0 || secrets.length > clusterKeysMax)
+    reader.problem('ERR_OPTIONS', `secret must be a text, or 1..${clusterKeysMax} of them`)
+  for (const secret of secrets) {
+    const refusal = secretRefusal(secret)
+    if (refusal !== undefined) reader.problem('ERR_SECRET_WEAK', refusal)
+  }
+  return secrets
+    .filter(secret => typeof secret === 'string')
+    .slice(0, clusterKeysMax)
+    .map(meantSecret)
+}
+
+/**
+ * The addresses in the argument of `join`.
+ *
+ * @throws `ERR_OPTIONS` when it is not a text or a list of texts
+ */
+export function checkJoinList(addresses: unknown): readonly string[] {
+  const reader = new OptionReader('join', { addresses: addresses ?? null }, ['addresses'])
+  const list = joinOption(reader, 'addresses')
+  reader.finish()
+  return list
+}
+
+/** Names a write call of a tab, so that it counts once (`outbox/taken-calls.ts`). */
+export interface TabCall {
+  readonly tab: string
+  /** Counts the tab's write calls. */
+  readonly number: number
+  /** The tab has had the answers to all calls before this one, and repeats none of them. */
+  readonly firstOpen: number
+  /** True if it replaces, or contains, whatever the tab's earlier calls write to its key. */
+  readonly overwrites: boolean
+  /** True if the tab has sent it before, to this leading tab or to an earlier one. */
+  readonly isRepeated: boolean
+}
+
+/** Options of one request with every default filled in. */
+export interface CheckedRequestOptions {
+  readonly r: number
+  readonly w: number
+  readonly timeoutMs: number
+  readonly sloppy: boolean
+  readonly force: boolean
+  /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
+  readonly isMade?: boolean
+  /** See `store/support/write-step.ts`. */
+  readonly isStep?: true | undefined
+  /** Writes that the calling tab has from its HTML, and has made the edit to. */
+  readonly rendered?: readonly SupersededWrite[]
+  /** Set for a write that a tab has called. */
+  readonly call?: TabCall | undefined
+  readonly signal: AbortSignal | undefined
+  readonly requestId: RequestId | undefined
+  /** 0 for never; `undefined` if the caller did not say. */
+  readonly expiresAtMs?: number | undefined
+  readonly until?: 'saved here' | undefined
+  readonly author?: Author | undefined
+  /** Options that the caller gave. */
+  readonly named: readonly string[]
+}
+
+/** In 1973. A smaller number is a duration or in seconds, and would delete the value at once. */
+const expiresAtMsMin = 100_000_000_000
+
+/** Which options a request takes. */
+export const requestOptions = {
+  get: ['r', 'timeoutMs', 'signal', 'sloppy'],
+  range: [
+    'r',
+    'timeoutMs',
+    'signal',
+    'sloppy',
+    'from',
+    'to',
+    'limit',
+    'bytesMax',
+    'reverse',
+    'firstPage'
+  ],
+  put: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
+  delete: ['w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'force', 'until'],
+  update: ['r', 'w', 'timeoutMs', 'signal', 'sloppy', 'requestId', 'expiresAt', 'until'],
+  batch: ['timeoutMs', 'signal', 'until'],
+  'batch write': ['expiresAt'],
+  'batch put': ['expiresAt', 'context']
+} as const
+
+/**
+ * Checks the options of a request against the peer's. An error names the `call` that the
+ * application made.
+ *
+ * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`
+ */
+export function checkRequestOptions(
+  peer: CheckedPeerOptions,
+  kind: keyof typeof requestOptions,
+  options: unknown,
+  call = kind
+): CheckedRequestOptions {
+  const author = currentAuthor()
+  if (options === undefined && author === undefined) return defaultRequest(peer)
+  const reader = new OptionReader(`${call} options`, options, requestOptions[kind])
+  const checked: CheckedRequestOptions = {
+    r: quorumOption(reader, 'r', peer.r, peer.replicas),
+    w: quorumOption(reader, 'w', peer.w, peer.replicas),
+    timeoutMs: reader.integer('timeoutMs', peer.timeoutMs, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
+    sloppy: reader.boolean('sloppy', true),
+    force: reader.boolean('force', false),
+    signal: reader.signal('signal'),
+    requestId: requestIdOption(reader),
+    expiresAtMs:
+      reader.get('expiresAt') === Infinity
+        ? 0
+        : reader.integer('expiresAt', undefined, expiresAtMsMin, Number.MAX_SAFE_INTEGER),
+    until: untilOption(reader),
+    author,
+    isStep: isStep(options),
+    named: reader.names
+  }
+  reader.finish()
+  return checked
+}
+
+function untilOption(reader: OptionReader): CheckedRequestOptions['until'] {
+  const until = reader.get('until')
+  if (until === undefined) return undefined
+  if (until !== 'saved here') reader.problem('ERR_OPTIONS', "until must be 'saved here'")
+  if (reader.get('w') !== undefined || reader.get('sloppy') === false)
+    reader.problem(
+      'ERR_OPTIONS',
+      "until: 'saved here' waits for no owner, so it takes neither w nor sloppy: false"
+    )
+  return 'saved here'
+}
+
+/** Which items of a list a caller asks for; see `RangeOptions`. */
+export interface CheckedRange {
+  readonly list: Uint8Array
+  readonly from: Uint8Array | undefined
+  readonly to: Uint8Array | undefined
+  readonly limit: number
+  readonly bytesMax?: number
+  readonly reverse: boolean
+  /** The bounds of the first page, if this page is one of several that are read together. */
+  readonly firstPage?: Pick<CheckedRange, 'from' | 'to'> | undefined
+}
+
+const rangeLimitDefault = 100
+
+/**
+ * Checks which items of a list are asked for.
+ *
+ * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds
+ */
+export function checkRange(list: unknown, options: unknown, call = 'range'): CheckedRange {
+  const reader = new OptionReader(`${call} options`, options, requestOptions.range)
+  const first = reader.get('firstPage')
+  const firstReader = new OptionReader('firstPage', first, ['from', 'to'])
+  firstReader.finish()
+  const checked = {
+    list: partBytes(list),
+    ...boundsIn(reader),
+    ...(first !== undefined && { firstPage: boundsIn(firstReader) }),
+    limit: reader.integer('limit', rangeLimitDefault, 1, rangeLimitMax),
+    ...(reader.get('bytesMax') !== undefined && {
+      bytesMax: reader.integer('bytesMax', 1, 1, Number.MAX_SAFE_INTEGER)
+    }),
+    reverse: reader.boolean('reverse', false)
+  }
+  reader.finish()
+  return checked
+}
+
+function boundsIn(reader: OptionReader): Pick<CheckedRange, 'from' | 'to'> {
+  const bound = (name: 'from' | 'to'): Uint8Array | undefined =>
+    reader.get(name) === undefined ? undefined : partBytes(reader.get(name))
+  return { from: bound('from'), to: bound('to') }
+}
+
+/**
+ * True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort.
+ */
+export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
+  return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy
+}
+
+const defaultRequests = new WeakMap<CheckedPeerOptions, CheckedRequestOptions>()
+
+/** What a request without options asks for; made once per peer. */
+function defaultRequest(peer: CheckedPeerOptions): CheckedRequestOptions {
+  const known = defaultRequests.get(peer)
+  if (known !== undefined) return known
+  const { r, w, timeoutMs } = peer
+  const made = {
+    r,
+    w,
+    timeoutMs,
+    sloppy: true,
+    force: false,
+    signal: undefined,
+    requestId: undefined,
+    named: []
+  }
+  defaultRequests.set(peer, made)
+  return made
+}
+
+function requestIdOption(reader: OptionReader): RequestId | undefined {
+  const value = reader.get('requestId')
+  if (value === undefined) return undefined
+  if (typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)) return value as RequestId
+  reader.problem('ERR_OPTIONS', 'requestId must be 32 lower-case hexadecimal digits')
+  return undefined
+}
+
+function partitionsOption(reader: OptionReader): number {
+  const partitions = reader.integer('partitions', 1024, partitionsMin, partitionsMax)
+  if (Number.isInteger(Math.log2(partitions))) return partitions
+  reader.problem('ERR_OPTIONS', `partitions must be a power of two, got ${partitions}`)
+  return 1024
+}
+
+const STORAGE_FUNCTIONS = ['open', 'close', 'read', 'write', 'scan', 'status'] as const
+
+function storageOption(reader: OptionReader): string | Storage {
+  const given = reader.get('storage')
+  if (typeof given === 'string' && given.length > 0) return given
+  const storage = reader.parts<Storage>('storage', STORAGE_FUNCTIONS)
+  if (storage !== undefined) return storage
+  const got =
+    given === ''
+      ? 'an empty text'
+      : typeof given === 'object' && given !== null
+        ? 'an object without all of open, close, read, write, scan, status'
+        : kindOf(given)
+  reader.problem(
+    'ERR_OPTIONS',
+    `storage must be a folder or database name, 'memory' or a Storage, got ${got}`
+  )
+  return 'memory'
+}
+
+function storageBytesOption(
+  reader: OptionReader,
+  fallback: number | undefined
+): number | undefined {
+  const bytesMax = reader.integer('storageBytesMax', fallback, 1, Number.MAX_SAFE_INTEGER)
+  if (reader.get('storageBytesMax') !== undefined && typeof reader.get('storage') === 'object') {
+    reader.problem(
+      'ERR_OPTIONS',
+      'storageBytesMax applies only to a storage given by name; ' +
+        'set the limit on your own Storage directly'
+    )
+  }
+  return bytesMax
+}
+
+/**
+ * Wraps the caller's logger, so that an exception in it cannot break the operation being logged.
+ */
+function loggerOption(reader: OptionReader): Logger {
+  if (reader.get('logger') === undefined) return silent
+  const logger = reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
+  if (logger === undefined)
+    reader.problem('ERR_OPTIONS', 'logger must have the functions debug, info and warn')
+  return logger === undefined
+    ? silent
+    : {
+        debug: guarded(logger, 'debug'),
+        info: guarded(logger, 'info'),
+        warn: guarded(logger, 'warn')
+      }
+}
+
+function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {
+  return (message, details) => {
+    try {
+      logger[level](message, details)
+    } catch {
+      // A failing logger cannot be reported anywhere.
+    }
+  }
+}

@@ -1,0 +1,22 @@
+/** The option `proxies`. */
+import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
+import type { OptionReader } from '../../support/option-reader.ts'
+
+export function proxiesOption(reader: OptionReader): readonly string[] {
+  const proxies = reader.texts('proxies', [], joinAddressesMax)
+  if (!proxies.every(isNetwork))
+    reader.problem('ERR_OPTIONS', 'proxies takes IP addresses and networks, such as 10.0.0.0/8')
+  return proxies
+}
+
+function isNetwork(text: string): boolean {
+  const [, address = '', bits = '0'] = /^([\d.:a-f]+)(?:\/(\d{1,3}))?$/i.exec(text) ?? []
+  if (address.includes(':')) return URL.canParse(`http://[${address}]`) && Number(bits) <= 128
+  // A URL also takes short and octal forms, and writes them differently.
+  return (
+    /^[\d.]+$/.test(address) &&
+    URL.canParse(`http://${address}`) &&
+    new URL(`http://${address}`).hostname === address &&
+    Number(bits) <= 32
+  )
+}

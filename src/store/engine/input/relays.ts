@@ -1,0 +1,29 @@
+/** The option `relays`. */
+import { addressBytesMax, relaysMax } from '../../../dynamo/core/limits.ts'
+import type { OptionReader } from '../../support/option-reader.ts'
+import { isGeneratedSecret } from './secret.ts'
+
+/** Returns the URLs of the relays. */
+export function relaysOption(reader: OptionReader, secrets: readonly string[]): readonly string[] {
+  const given = reader.get('relays')
+  const relays = typeof given === 'string' ? [given] : reader.texts('relays', [], relaysMax)
+  // The URL is not quoted: it may be an invite link, with its secret.
+  if (!relays.every(isRelayUrl))
+    reader.problem(
+      'ERR_OPTIONS',
+      'relays takes URLs like https://relay.example, without a user, query or fragment'
+    )
+  // A relay can test guesses of the secret against the topic, as fast as it likes.
+  if (relays.length > 0 && !(secrets.length > 0 && secrets.every(isGeneratedSecret)))
+    reader.problem('ERR_SECRET_REQUIRED', 'relays need a secret that createSecret() has made')
+  return relays
+}
+
+/** Half of an address is left for the peer ids in it. */
+function isRelayUrl(text: string): boolean {
+  return (
+    /^https?:\/\/[^\s@?#]+$/i.test(text) &&
+    URL.canParse(text) &&
+    new URL(text).href.length <= addressBytesMax / 2
+  )
+}

@@ -1,0 +1,109 @@
+/**
+ * Generates cluster secrets, checks the strength of those that users supply, and warns of those
+ * that look pasted with something around them.
+ */
+import { withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+
+/** Letters and digits that are hard to confuse; 5 bits each. */
+export const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
+export const groups = 5
+export const groupLetters = 5
+/** Enough entropy to resist brute force, even with cheap guesses. */
+const bitsMin = 90
+/** A word is guessed as a whole, whatever its length. */
+const wordsMin = 6
+/** Rows and columns of the usual keyboards. */
+const KEYS =
+  '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() ' +
+  '1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
+const WALKS = `${KEYS} ${KEYS.split('').reverse().join('')}`
+/** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
+const MADE = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
+/** Longest secret in characters. */
+export const secretLengthMax = 1024
+
+/** A new secret of 125 random bits, in five groups that can be read out. */
+export function newSecret(random: Random): string {
+  const letters = Array.from(
+    random.bytes(groups * groupLetters),
+    byte => LETTERS[byte % LETTERS.length] as string
+  )
+  return Array.from({ length: groups }, (_, group) =>
+    letters.slice(group * groupLetters, (group + 1) * groupLetters).join('')
+  ).join('-')
+}
+
+/** True for a secret that has the form of those from {@link newSecret}. */
+export function isGeneratedSecret(secret: string): boolean {
+  return MADE.test(secret) && !secret.endsWith('=')
+}
+
+/** The secret that a text stands for. Spaces around it have never counted. */
+export function meantSecret(text: string): string {
+  return withoutExactMark(text.trim()).trim()
+}
+
+/**
+ * Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The
+ * answer does not quote it.
+ */
+export function secretRefusal(given: unknown): string | undefined {
+  // A new secret would be the wrong advice: this is most likely the whole of a file with comments,
+  // or with an old secret.
+  if (typeof given === 'string' && /[\r\n]/.test(given.trim()))
+    return (
+      'the secret has more than one line. ' +
+      'Leave out lines of comment, and give several secrets as a list'
+    )
+  const problem = secretProblem(typeof given === 'string' ? meantSecret(given) : given)
+  return problem === undefined
+    ? undefined
+    : `the secret ${problem}: "npx dynamesh secret" makes a strong one`
+}
+
+/**
+ * Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the
+ * text but its length or kind.
+ */
+export function secretProblem(secret: unknown): string | undefined {
+  if (typeof secret !== 'string' || !secret.isWellFormed()) return 'is no text'
+  if (secret.length > secretLengthMax)
+    return `has ${secret.length} characters; the most is ${secretLengthMax}`
+  if (/[\r\n]/.test(secret)) return 'has more than one line'
+  if (isFewWords(secret)) return `is too easy to guess (fewer than ${wordsMin} plain words)`
+  if (bitsOf(secret) >= bitsMin) return undefined
+  return `is too easy to guess (${secret.length} characters, some of them predictable)`
+}
+
+function isFewWords(secret: string): boolean {
+  if (MADE.test(secret) || /[^ -~]/.test(secret)) return false
+  const words = secret.match(/[a-z]/.test(secret) ? /[A-Z][a-z]*|[a-z]+|\d+/g : /[A-Z]+|\d+/g) ?? []
+  const isPlain = (word: string): boolean =>
+    /^\d{1,4}$|^(?=.*[aeiouy])(?!.*[^aeiouy]{4}).{1,25}$/i.test(word)
+  return words.length > 0 && words.length < wordsMin && words.every(isPlain)
+}
+
+/**
+ * An upper bound on entropy. Assumes that each character not predictable from earlier ones is
+ * random within the character classes used.
+ */
+function bitsOf(secret: string): number {
+  const kinds = [/\d/, /[a-z]/, /[A-Z]/, /[^\da-zA-Z]/]
+  const choice = [10, 26, 26, 32].reduce(
+    (sum, count, kind) => sum + (kinds[kind]?.test(secret) === true ? count : 0),
+    0
+  )
+  const isStep = (place: number): boolean =>
+    Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
+  let surprises = 0
+  for (let place = 0; place < secret.length; place++) {
+    // Require a run of three: two adjacent characters often occur by chance.
+    const three = secret.slice(place - 2, place + 1)
+    const isRun =
+      place >= 2 && ((isStep(place) && isStep(place - 1)) || WALKS.includes(three.toLowerCase()))
+    const isRepeated = place >= 3 && secret.slice(0, place).includes(three)
+    if (!isRun && !isRepeated) surprises += 1
+  }
+  return surprises * Math.log2(Math.max(choice, 2))
+}

@@ -1,0 +1,56 @@
+/** The fields in the fragment of an invite link. A browser sends a fragment to no server. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { kindOf } from '../../support/text.ts'
+
+export type Field = [name: string, value: string]
+
+const linkLengthMax = 65_536
+
+/** `problem` must quote nothing of the link: in a damaged link, the secret can be in any field. */
+export function inviteError(problem: string): StoreError {
+  return new StoreError('ERR_INVITE', `This invite link ${problem}`)
+}
+
+export function linkWith(page: string | URL, fields: Field[]): string {
+  return `${linkText(page).replace(/#.*/s, '')}#${new URLSearchParams(fields).toString()}`
+}
+
+/** The fragment of a link, without `#`. A text that is no URL is taken as a fragment. */
+export function fragmentOf(link: string | URL): string {
+  const text = linkText(link)
+  if (text.length > linkLengthMax) throw inviteError(`has more than ${linkLengthMax} characters.`)
+  if (text.includes('#')) return text.slice(text.indexOf('#') + 1)
+  if (!URL.canParse(text)) return text
+  if (/secret=.*&replicas=|%23(?:secret|cluster)(?:=|%3D)/is.test(text))
+    throw inviteError('is damaged: it has lost its "#". Ask for the link again.')
+  return ''
+}
+
+/**
+ * Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows
+ * a pasted line break as `%20`. The fields in `spaced` keep their spaces, which may be their own.
+ */
+export function fieldsOf(fragment: string, spaced: readonly string[] = []): URLSearchParams {
+  const fields = fragment
+    .replace(/[\r\n]/g, '')
+    .split(/&(?:amp;)?/)
+    .map(field =>
+      spaced.some(name => field.startsWith(`${name}=`))
+        ? field
+        : field.replace(/\s|%(?:20|0D|0A|09)/gi, '')
+    )
+  return new URLSearchParams(fields.join('&'))
+}
+
+/**
+ * For a value that ends in a letter or a digit, such as a peer id. Punctuation after it belongs to
+ * the sentence that the link stood in.
+ */
+export function withoutSentenceEnd(value: string): string {
+  return value.replace(/(?<=[a-z\d])[^a-z\d]+$/i, '')
+}
+
+function linkText(link: unknown): string {
+  if (typeof link === 'string' || link instanceof URL) return String(link)
+  throw new StoreError('ERR_OPTIONS', `A link must be a text or a URL, got ${kindOf(link)}.`)
+}

@@ -1,0 +1,139 @@
+/**
+ * A peer's dependencies on its platform. The entry points build them from the adapters; the
+ * simulator and tests build their own.
+ */
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId, RequestId } from '../../../dynamo/core/identifiers.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Identity, Verifier } from '../../../dynamo/ports/identity.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import type { Metrics } from '../../../dynamo/ports/metrics.ts'
+import type { IceServer, Network, Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import type { Effect } from '../../../dynamo/protocol/machine/effect.ts'
+import type { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
+import type { RingPeer, RingPeerOptions } from '../../../dynamo/protocol/ring-peer.ts'
+import type { Message } from '../../../dynamo/protocol/wire/messages.ts'
+
+/** A network that can be given further addresses to join by. */
+export interface JoiningNetwork extends Network {
+  join(addresses: readonly string[]): void
+  /** Why a peer, or an address to join by, is not reached directly. @default not known */
+  obstacle?(target: string): Obstacle | undefined
+  /** The relays that are no members. @default none */
+  relays?(): readonly RelayStatus[]
+  /** True while a relay has more peers than are connected, or has yet to answer. @default false */
+  mayBeIntroduced?(): boolean
+  /** This peer has a new ticket, so peers that refused it are dialled again at once. */
+  redial?(): void
+}
+
+export interface NetworkSettings {
+  /** 32 secret bytes of this peer's key. */
+  readonly seed: Uint8Array
+  /** The id of that key. */
+  readonly peerId: PeerId
+  readonly cluster: string
+  /** The cluster must not reach beyond this machine. */
+  readonly isLocalOnly: boolean
+  readonly listen: readonly string[]
+  /** Addresses of the last run on this storage. */
+  readonly earlier: readonly string[]
+  readonly announce: readonly string[]
+  readonly relay: boolean
+  readonly join: readonly string[]
+  /** URLs of the relays that are no members. */
+  readonly relays: readonly string[]
+  /** The keys that follow from the secrets, the new one first. They name the topics at a relay. */
+  readonly clusterKeys: readonly Identity[]
+  readonly proxies: readonly string[]
+  /** Asked for each WebRTC connection. It never rejects. */
+  readonly iceServers: () => Promise<readonly IceServer[]>
+  readonly logger: Logger
+  readonly metrics: Metrics
+}
+
+/** Defaults that differ between a server and a browser tab. */
+export interface PlatformDefaults {
+  readonly weight: number
+  readonly durable: boolean
+  readonly relay: boolean
+  readonly listen: readonly string[]
+  /** Where a cluster without a secret listens. */
+  readonly listenLocally: readonly string[]
+  readonly storageBytesMax: number | undefined
+  /** @default 0 */
+  readonly settleMs?: number
+  /** Maximum number of members to stay connected to. @default all */
+  readonly neighboursMax?: number
+  /**
+   * Bytes of values in one part of a record.
+   * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it
+   * nothing
+   */
+  readonly partBytesMax?: number
+  /**
+   * Requests of the peer's own callers that may be in flight.
+   * @default `requestsInFlightMax`; the simulator's are fewer
+   */
+  readonly inFlightMax?: number
+}
+
+/**
+ * Hooks for the simulator. They observe peers, crash them between any two effects, and share
+ * computations among the many peers of one process.
+ */
+export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'> {
+  readMessage(frame: Uint8Array): Message
+  /** A peer is about to start. */
+  starts(ringPeer: RingPeer): void
+  /** Called before an effect is performed; `false` drops it. */
+  performs(effect: Effect): boolean
+  /**
+   * True for a write that its peer must not serve from memory, so that reads show what the replicas
+   * hold.
+   */
+  hides(request: RequestId): boolean
+  /** Something inside the peer failed. */
+  threw(error: StoreError): void
+}
+
+/** The storages of the same name that tabs with a peer of their own have, or have left behind. */
+export interface OtherTabs {
+  /** Outlives every peer. */
+  readonly clock: Clock
+  /** One that is still in use after `lockWaitMs` fails to open with `ERR_STORE_LOCKED`. */
+  storages(lockWaitMs: number): Promise<readonly Storage[]>
+  /** The platform for a further peer, on one of those storages. */
+  platform(): Platform
+}
+
+export interface Platform {
+  readonly defaults: PlatformDefaults
+  readonly clock: Clock
+  readonly random: Random
+  readonly verifier: Verifier
+  identity(seed: Uint8Array): Identity
+  storage(name: string, bytesMax: number | undefined): Storage
+  network(settings: NetworkSettings): JoiningNetwork
+  /** Derives the cluster key from a secret. */
+  clusterKey(secret: string, cluster: string): Promise<Identity>
+  /** True for a loopback address, or an address via relays reached over loopback. */
+  isLocal(address: string): boolean
+  /** Why an address cannot be used, or `undefined` when it can. */
+  checkAddress(address: string): string | undefined
+  /**
+   * Calls `goodbye` when the platform is about to end the process. Returns a function that
+   * unsubscribes.
+   */
+  onGoodbye(goodbye: () => void): () => void
+  /** How many bytes the platform offers to a storage with a name. It never rejects. */
+  readonly offeredBytes?: () => Promise<number | undefined>
+  /** Makes the part that serves operators. A page does without it. */
+  readonly inspector?: (member: MemberPeer) => MemberPeer['inspector']
+  /** @default none */
+  readonly otherTabs?: OtherTabs | undefined
+  /** @default none */
+  readonly inspection?: Inspection
+}

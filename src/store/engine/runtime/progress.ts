@@ -1,0 +1,47 @@
+/** Deadlines that count from the last progress, so that a slow phone is not taken for a dead one. */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { atMost } from './wait.ts'
+
+/** What an old phone's disk may take for each row of a commit, and for each MiB. */
+const diskMs = { row: 5, mebibyte: 500 } as const
+
+/** A disk tells nothing while it commits. So a large commit gets this much more time than one write. */
+export function commitAllowanceMs(rows: number, bytes = 0): number {
+  return Math.max(rows - 1, 0) * diskMs.row + Math.floor(bytes / 2 ** 20) * diskMs.mebibyte
+}
+
+/**
+ * Waits for `work`, but for `quietMs` at most after the call or the last progress. `progressMs`
+ * gives the monotonic time of that, or a later one while a step may still take its time.
+ */
+export async function whileAdvancing(
+  clock: Clock,
+  quietMs: number,
+  work: Promise<unknown>,
+  progressMs: () => number
+): Promise<void> {
+  const done = work.then(() => true)
+  let leftMs = quietMs
+  while (leftMs > 0 && (await atMost(clock, leftMs, done)) !== true)
+    leftMs = Math.ceil(progressMs() + quietMs - clock.monotonicMs())
+}
+
+/**
+ * Calls `read` with the monotonic time whenever code reads this clock. Long work keeps doing that,
+ * also while it lets no timer run, and a tab that hangs does not.
+ */
+export function observedClock(clock: Clock, read: (nowMs: number) => void): Clock {
+  const monotonicMs = (): number => {
+    const nowMs = clock.monotonicMs()
+    read(nowMs)
+    return nowMs
+  }
+  return {
+    monotonicMs,
+    wallMs: () => {
+      monotonicMs()
+      return clock.wallMs()
+    },
+    schedule: (delayMs, wake) => clock.schedule(delayMs, wake)
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * A rate-limited logger, so that strangers cannot flood the log: a few warnings of each kind a
+ * minute, and a count of the rest.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+
+const minuteMs = 60_000
+const perMinuteMax = 10
+
+export function sparingLogger(logger: Logger, clock: Clock): Logger {
+  let counts = new Map<string, number>()
+  let sinceMs = clock.monotonicMs()
+  const renew = (nowMs: number): void => {
+    const before = counts
+    counts = new Map()
+    sinceMs = nowMs
+    for (const [message, count] of before)
+      if (count > perMinuteMax)
+        logger.warn('warnings were left out', { like: message, count: count - perMinuteMax })
+  }
+  return {
+    debug: (message, details) => logger.debug(message, details),
+    info: (message, details) => logger.info(message, details),
+    warn: (message, details) => {
+      const nowMs = clock.monotonicMs()
+      if (nowMs - sinceMs >= minuteMs) renew(nowMs)
+      const count = (counts.get(message) ?? 0) + 1
+      counts.set(message, count)
+      if (count <= perMinuteMax) logger.warn(message, details)
+    }
+  }
+}

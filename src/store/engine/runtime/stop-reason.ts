@@ -1,0 +1,83 @@
+/** Why a peer has stopped, and how its live values come to say so. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { cell, mustBeListener, type Live } from '../../support/live.ts'
+
+/** `undefined` while the peer runs. It changes once. */
+export type Stopped = Live<StoreError | undefined>
+
+export class StopReason {
+  readonly #reason = cell<StoreError | undefined>(undefined)
+  readonly live: Stopped = this.#reason
+
+  /** The first reason stays. Listeners run within this call. */
+  set(reason: StoreError): void {
+    this.#reason.set(this.#reason.snapshot() ?? reason)
+  }
+}
+
+export function stoppedError(): StoreError {
+  return new StoreError('ERR_CLOSED', 'The peer was stopped. Create a new one to go on.')
+}
+
+export function forgottenError(): StoreError {
+  const message = 'The data of this device was deleted. Reload the page to go on.'
+  return new StoreError('ERR_CLOSED', message, { details: { isForgotten: true } })
+}
+
+/** True after a sign-out. What was read must then leave the screen, as it has left the disk. */
+export function isForgotten(reason: StoreError | undefined): boolean {
+  return reason?.details['isForgotten'] === true
+}
+
+/** Like `stopped`, but silent after `stop()` and `leave()`, which the application has called. */
+export function unlessOrdinary(stopped: Stopped): Stopped {
+  const told = (reason: StoreError | undefined): StoreError | undefined =>
+    reason?.code === 'ERR_CLOSED' && !isForgotten(reason) ? undefined : reason
+  return {
+    snapshot: () => told(stopped.snapshot()),
+    subscribe: listener => stopped.subscribe(reason => listener(told(reason)))
+  }
+}
+
+/** The list with the field `error`, which is not enumerable: an empty room still equals `[]`. */
+export function withReason<Item>(
+  items: readonly Item[],
+  reason: StoreError
+): readonly Item[] & { readonly error?: StoreError } {
+  return Object.defineProperty([...items], 'error', { value: reason })
+}
+
+/**
+ * Follows `running` until the peer stops, and then has the value of `lastOf` for good. The snapshot
+ * changes without a subscriber too, because React draws a snapshot before it subscribes.
+ */
+export function untilStopped<Value>(
+  stopped: Stopped,
+  running: Live<Value>,
+  lastOf: (reason: StoreError, shown: Value) => Value
+): Live<Value> {
+  let last: Value | undefined
+  const isRunning = (): boolean => stopped.snapshot() === undefined
+  const snapshot = (): Value => {
+    const reason = stopped.snapshot()
+    return reason === undefined ? running.snapshot() : (last ??= lastOf(reason, running.snapshot()))
+  }
+  return {
+    snapshot,
+    subscribe: listener => {
+      mustBeListener(listener)
+      const leaveRunning = isRunning()
+        ? running.subscribe(value => (isRunning() ? listener(value) : undefined))
+        : undefined
+      const leaveStopped = stopped.subscribe(reason => {
+        if (reason === undefined) return
+        leaveRunning?.()
+        listener(snapshot())
+      })
+      return () => {
+        leaveStopped()
+        leaveRunning?.()
+      }
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** Writes what a delete adds to the entry that a put has moved (`store/crdt/moves.ts`). */
+import type { Amendment } from '../../crdt/moves.ts'
+
+type Write = (amendments: readonly Amendment[]) => Promise<unknown>
+
+export class Amending {
+  /** By entry. The counters and fields of one entry share a write. */
+  readonly #collected = new Map<string, Amendment[]>()
+  readonly #writes = new Set<Promise<void>>()
+
+  add(entry: string, amendment: Amendment, write: Write): void {
+    const known = this.#collected.get(entry)
+    if (known !== undefined) return void known.push(amendment)
+    const amendments = [amendment]
+    this.#collected.set(entry, amendments)
+    const writing = Promise.resolve()
+      .then(async () => {
+        this.#collected.delete(entry)
+        await write(amendments)
+      })
+      // The delete has gone its way. The sync state tells of this write as of any other.
+      .catch(() => undefined)
+      .finally(() => this.#writes.delete(writing))
+    this.#writes.add(writing)
+  }
+
+  /** The result of a call, as soon as the amendments that it has caused are written too. */
+  async after<Result>(call: () => Promise<Result>): Promise<Result> {
+    const result = await call()
+    if (this.#writes.size > 0) await Promise.all(this.#writes)
+    return result
+  }
+}

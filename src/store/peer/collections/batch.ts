@@ -1,0 +1,374 @@
+/**
+ * `peer.batch` in the calling tab. It collects the application's writes by key, and makes their
+ * values when the running peer has read the keys (`requests/batch.ts`).
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { batchBytesMax, batchWritesMax } from '../../../dynamo/core/limits.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
+import { namedKey } from '../../support/key-names.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { kindOf } from '../../support/text.ts'
+import type { Batch, BatchEntryOptions, BatchResult } from '../../api/batch.ts'
+import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
+import { hasValue, PendingEdit, type PendingEdits } from '../mirror/edits.ts'
+import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
+import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { PlannedWrite, UpdateRound } from '../../sync/requests/update.ts'
+import { preparing } from '../service/failing-early.ts'
+import type { Link } from '../service/link.ts'
+import type { Clearings } from './clearing.ts'
+import { entryKey } from './collection-reads.ts'
+import { changedValue, mustBeChange, type Collections, type EntryWriting } from './collection.ts'
+import type { Notices } from './notices.ts'
+import type { Writer } from '../../crdt/actors.ts'
+import type { Editor } from './editor.ts'
+import { isAtOwners, type Format } from './formats.ts'
+import { json } from './json-codec.ts'
+
+const copies = json<unknown>()
+
+type Siblings = readonly SiblingInfo[]
+
+/** One call of `put`, `update` or `delete`. */
+interface Step {
+  readonly format?: Format<unknown>
+  /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
+  valueAfter(siblings: Siblings, isKept?: boolean): Uint8Array | undefined | 'unchanged'
+  /** 0 for never. `undefined` keeps the expiry that was read. */
+  readonly expiresAtMs?: number | undefined
+  /** Only for the delete of an entry. */
+  readonly noteDelete?: Format<unknown>['noteDelete']
+}
+
+/** A key of a batch, and its steps in their order. */
+interface Edit {
+  readonly asked: BatchKey
+  readonly steps: Step[]
+}
+
+export interface BatchParts {
+  readonly link: Link
+  readonly collections: Collections
+  readonly editor: Editor
+  readonly edits: PendingEdits
+  readonly clearings: Clearings
+  readonly notices: Notices
+}
+
+export async function writeBatch(
+  parts: BatchParts,
+  fill: unknown,
+  options: unknown
+): Promise<BatchResult> {
+  const { link, edits, clearings } = parts
+  const batch = new CollectedBatch(parts)
+  const request = preparing(link, undefined, () => {
+    link.mustRun()
+    const checked = checkRequestOptions(link.options, 'batch', options)
+    batch.collect(fill)
+    return checked
+  })
+  const asked = batch.keys
+  if (asked.length === 0) return { durable: true }
+  const keys = asked.map(({ key }) => key)
+  const pending = keys.map(key => new PendingEdit(key))
+  const release = edits.announce(pending)
+  const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
+    if (question === 'entered') {
+      void release(true)
+      return []
+    }
+    for (const [index, { siblings, plan }] of question.rounds.entries()) {
+      // A card that is moved keeps its counts, also if its put comes before its delete.
+      batch.noteDeletesAt(question.from + index, siblings)
+      pending[question.from + index]?.setRequest(plan.requestId)
+    }
+    return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
+  }
+  try {
+    const result = await parts.collections.amending.after(() =>
+      clearings.allInTurn(keys, () =>
+        link.call('batch', { signal: request.signal, back }, asked, request)
+      )
+    )
+    batch.noteSuccess()
+    await release(true)
+    return result
+  } finally {
+    void release(false)
+  }
+}
+
+class CollectedBatch {
+  readonly #parts: BatchParts
+  readonly #edits: Edit[] = []
+  readonly #byName = new Map<string, Edit>()
+  readonly #writers: Writer[] = []
+  #steps = 0
+  #bytes = 0
+  /** Of the values that were copied while the application's function ran. */
+  #copiedBytes = 0
+
+  constructor(parts: BatchParts) {
+    this.#parts = parts
+  }
+
+  get keys(): readonly BatchKey[] {
+    return this.#edits.map(({ asked }) => asked)
+  }
+
+  /** Runs the application's function. */
+  collect(fill: unknown): void {
+    if (typeof fill !== 'function')
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `batch needs a function that makes its writes, got ${kindOf(fill)}.`
+      )
+    let isOpen = true
+    const call =
+      (kind: keyof Batch) =>
+      (target: unknown, ...input: readonly unknown[]): void => {
+        if (!isOpen) throw notSynchronous()
+        this.#steps++
+        this.#mustFit()
+        const writing = this.#parts.collections.writingOf(target)
+        const key =
+          writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
+        naming(key, () =>
+          writing === undefined
+            ? this.#addOfKey(kind, key, input)
+            : this.#addOfEntry(kind, key, writing, input)
+        )
+        this.#mustFit()
+      }
+    try {
+      const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
+      const result = (fill as (batch: Batch) => unknown)(batch)
+      // The function may have caught the error, and a part of a batch must not be written.
+      if (!(result instanceof Promise)) return this.#mustFit()
+      // The caller hears of the cause. A late write of that function would only repeat it.
+      result.catch(() => undefined)
+      throw notSynchronous()
+    } finally {
+      isOpen = false
+    }
+  }
+
+  noteDeletesAt(index: number, siblings: Siblings): void {
+    for (const step of (this.#edits[index] as Edit).steps) step.noteDelete?.(siblings)
+  }
+
+  /** The write for the key with this index, of what the running peer has read of it. */
+  writeAt(index: number, { siblings, plan, isKept }: UpdateRound): PlannedWrite | undefined {
+    const { asked, steps } = this.#edits[index] as Edit
+    let [now, write]: [Siblings, PlannedWrite | undefined] = [siblings, undefined]
+    for (const step of steps) {
+      const value = naming(asked.key, () => step.valueAfter(now, isKept))
+      if (value === 'unchanged') continue
+      const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(now)
+      write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
+      if (step === steps.at(-1)) break
+      const own = value && this.#parts.editor.sibling(value, now)
+      now = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
+    }
+    const bytes = write?.value?.length ?? 0
+    naming(asked.key, () => mustFit(bytes))
+    this.#bytes += asked.key.length + bytes
+    if (this.#bytes > batchBytesMax) throw tooLarge()
+    const mayExist = 'context' in asked || siblings.some(({ value }) => value !== undefined)
+    return write?.value !== undefined || mayExist ? write : undefined
+  }
+
+  noteSuccess(): void {
+    for (const writer of this.#writers) writer.noteSuccess()
+  }
+
+  #mustFit(): void {
+    if (this.#steps > batchWritesMax || this.#copiedBytes > batchBytesMax) throw tooLarge()
+  }
+
+  #addOfEntry(
+    kind: keyof Batch,
+    key: Uint8Array,
+    { list, formats, encode }: EntryWriting,
+    [id, given, options]: readonly unknown[]
+  ): void {
+    const entry = entryKey(list, id)
+    const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
+    const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
+      const writer = this.#parts.editor.writer(entry, kind === 'put')
+      this.#writers.push(writer)
+      return format.write(siblings, value, writer, isKept)
+    }
+    // The user has acted on what a screen shows, so such a write does not wait for the owners.
+    // But an update of yesterday's copy would undo what others have done since.
+    const patience = (): Patience => {
+      const shown = this.#parts.edits.shown(key)
+      const isFit = shown !== undefined && (shown.isEditable || kind === 'delete')
+      return isFit && hasValue(shown.siblings) ? 'never' : 'always'
+    }
+    switch (kind) {
+      case 'put': {
+        const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0
+        const { context } = (options ?? {}) as BatchEntryOptions
+        // The caller may change its value before the key has been read.
+        const bytes = encode === undefined ? copies.encode(given) : encode(given)
+        const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
+        const valueAfter: Step['valueAfter'] = stored
+          ? constant(stored, format.check, context === undefined)
+          : siblings => bytesOf(siblings, copies.decode(bytes))
+        // A data type can store a value in fewer bytes than its JSON has. `writeAt` counts those.
+        this.#copiedBytes += stored?.length ?? bytes.length / 2
+        const asked: BatchKey =
+          context === undefined
+            ? { key, patience: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
+            : { key, context: contextInput(context) }
+        return this.#add(asked, { valueAfter, expiresAtMs, format })
+      }
+      case 'update': {
+        mustBeChange(given)
+        const expiresAtMs = this.#expiryOf(options)
+        const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
+          const value = changedValue(format, given as (value: unknown) => unknown, siblings, () =>
+            this.#parts.notices.changeNotReturned(list)
+          )
+          if (value === undefined) return 'unchanged'
+          const bytes = bytesOf(siblings, value, isKept)
+          // Written again, a value that the owners have would win over a concurrent delete.
+          const isStored =
+            format.statesChanges === true &&
+            siblings.some(sibling => sibling.value === bytes) &&
+            siblings.every(isAtOwners)
+          return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
+        }
+        return this.#add({ key, patience: patience() }, { valueAfter, expiresAtMs, format })
+      }
+      case 'delete': {
+        const valueAfter: Step['valueAfter'] = siblings => {
+          const error = format.sealed === undefined ? undefined : format.read(siblings).error
+          if (error?.code === 'ERR_DECRYPTION') throw error
+          format.check?.(siblings)
+          return undefined
+        }
+        return this.#add(
+          { key, patience: patience() },
+          { valueAfter, noteDelete: format.noteDelete, format }
+        )
+      }
+    }
+  }
+
+  #addOfKey(kind: keyof Batch, key: Uint8Array, input: readonly unknown[]): void {
+    switch (kind) {
+      case 'put': {
+        const [context, value] = [contextInput(input[0]), valueBytes(input[1])]
+        const expiresAtMs = this.#expiryOf(input[2]) ?? 0
+        this.#copiedBytes += value.length
+        return this.#add({ key, context }, { valueAfter: constant(value), expiresAtMs })
+      }
+      case 'update': {
+        mustBeChange(input[0])
+        const valueAfter: Step['valueAfter'] = siblings => {
+          const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
+          const value = (input[0] as UpdateChange)(values, siblings)
+          return value === undefined ? undefined : valueBytes(value)
+        }
+        const expiresAtMs = this.#expiryOf(input[1])
+        return this.#add({ key, patience: 'always' }, { valueAfter, expiresAtMs })
+      }
+      case 'delete': {
+        const reader = new OptionReader('batch.delete options', input[1], ['force'])
+        const [context, isForced] = [contextInput(input[0]), reader.boolean('force', false)]
+        reader.finish()
+        if (context === undefined && !isForced) throw contextRequired()
+        const asked: BatchKey = isForced ? { key, patience: 'always' } : { key, context }
+        return this.#add(asked, { valueAfter: () => undefined })
+      }
+    }
+  }
+
+  #add(asked: BatchKey, step: Step): void {
+    const name = toMapKey(asked.key)
+    const known = this.#byName.get(name)
+    if (known === undefined) {
+      const edit = { asked, steps: [step] }
+      this.#edits.push(edit)
+      this.#byName.set(name, edit)
+    } else if ('context' in asked || 'context' in known.asked)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        'A write with a context must be the only write of its key in a batch. Use update for ' +
+          'writes that build on each other.'
+      )
+    else known.steps.push(step)
+  }
+
+  #expiryOf(
+    options: unknown,
+    kind: 'batch write' | 'batch put' = 'batch write'
+  ): number | undefined {
+    return checkRequestOptions(this.#parts.link.options, kind, options).expiresAtMs
+  }
+}
+
+/** A function that is made here keeps no other copy of the value alive. */
+function constant(
+  value: Uint8Array,
+  check?: Format<unknown>['check'],
+  isRead = false
+): Step['valueAfter'] {
+  return siblings => {
+    check?.(isRead ? siblings : undefined, value)
+    return value
+  }
+}
+
+/** Among thousands of writes, an error must say which one it is about. */
+function naming<Result>(key: Uint8Array, work: () => Result): Result {
+  try {
+    return work()
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    const { code, message, details, cause } = error
+    throw new StoreError(code, `The batch has failed at ${namedKey(key)}: ${message}`, {
+      details,
+      cause
+    })
+  }
+}
+
+function keyOf(target: unknown): Uint8Array {
+  if (typeof Reflect.get(Object(target), 'liveEntry') !== 'function') return keyBytes(target)
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'A batch writes only to the collections of its own peer, as collection() or in() has ' +
+      'returned them.'
+  )
+}
+
+function contextRequired(): StoreError {
+  return new StoreError(
+    'ERR_CONTEXT_REQUIRED',
+    'batch.delete of a key needs the context of a read, or { force: true }. Nothing was written.'
+  )
+}
+
+function notSynchronous(): StoreError {
+  return new StoreError(
+    'ERR_OPTIONS',
+    'The function of a batch must make all its writes before it returns, so it must not be ' +
+      'async. Await what it needs before the call.'
+  )
+}
+
+function tooLarge(): StoreError {
+  return new StoreError(
+    'ERR_BATCH_TOO_LARGE',
+    `A batch takes at most ${batchWritesMax} writes and ${batchBytesMax} bytes. ` +
+      'Nothing was written; split it into several.',
+    { details: { writesMax: batchWritesMax, bytesMax: batchBytesMax } }
+  )
+}

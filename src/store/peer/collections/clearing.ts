@@ -1,0 +1,92 @@
+/**
+ * Keeps the order of clears and writes. The running peer deletes a list item by item
+ * (`service/clear.ts`), and a write that is called meanwhile must not be deleted with them. So it
+ * waits until its list is cleared.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { ClearCollectionOptions, ClearOptions, ClearResult } from '../../api/clearing.ts'
+import type { KeyPart } from '../../api/keys.ts'
+import { partBytes } from '../../support/key-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
+import type { Link } from '../service/link.ts'
+
+export class Clearings {
+  readonly #link: Link
+  /** For each list that is being cleared, the end of that, and of all that waits behind it. */
+  readonly #queues = new Map<string, Promise<unknown>>()
+
+  constructor(link: Link) {
+    this.#link = link
+  }
+
+  async deleteList(list: KeyPart, options: ClearOptions | undefined): Promise<ClearResult> {
+    new OptionReader('deleteList options', options, ['w', 'timeoutMs', 'signal']).finish()
+    return this.#clear([list], { ...options })
+  }
+
+  /**
+   * Deletes a collection's own entries, and those of the groups that `options` names. `listOf`
+   * gives the list of a group.
+   */
+  async clearCollection(
+    list: string,
+    listOf: (group: string) => string,
+    options: ClearCollectionOptions | undefined
+  ): Promise<ClearResult> {
+    const reader = new OptionReader('clear options', options, [
+      'groups',
+      'w',
+      'timeoutMs',
+      'signal'
+    ])
+    if (!Array.isArray(reader.get('groups') ?? []))
+      reader.problem('ERR_OPTIONS', 'groups must be an array of names')
+    reader.finish()
+    const { groups, ...request } = options ?? {}
+    return this.#clear([list, ...(groups ?? []).map(listOf)], request)
+  }
+
+  /** True while a write of this key has to wait. */
+  holdsBack(key: Uint8Array): boolean {
+    return this.#queues.size > 0 && this.#queues.has(listOfKey(key))
+  }
+
+  /** Begins a write of this key: at once, or after its list is cleared. */
+  inTurn<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
+    return this.#queues.size === 0 ? write() : this.allInTurn([key], write)
+  }
+
+  /** Begins a write of all these keys: at once, or after their lists are cleared. */
+  allInTurn<Result>(keys: readonly Uint8Array[], write: () => Promise<Result>): Promise<Result> {
+    if (!keys.some(key => this.holdsBack(key))) return write()
+    // In an array, so that the next write waits only until this one has begun.
+    return this.#after([...new Set(keys.map(listOfKey))], async () => [write()] as const).then(
+      ([writing]) => writing
+    )
+  }
+
+  #clear(given: readonly KeyPart[], options: ClearOptions): Promise<ClearResult> {
+    const lists = given.map(partBytes)
+    this.#link.mustRun()
+    const request = checkRequestOptions(this.#link.options, 'delete', options)
+    return this.#after(lists.map(toMapKey), () => this.#link.call('clear', request, lists, request))
+  }
+
+  /** Takes a step after all that is queued for these lists, or at once. */
+  #after<Result>(lists: readonly string[], step: () => Promise<Result>): Promise<Result> {
+    const before = lists.flatMap(list => this.#queues.get(list) ?? [])
+    const stepping = before.length === 0 ? step() : Promise.allSettled(before).then(step)
+    const ended: Promise<Result> = stepping.finally(() => {
+      for (const list of lists) if (this.#queues.get(list) === ended) this.#queues.delete(list)
+    })
+    for (const list of lists) this.#queues.set(list, ended)
+    return ended
+  }
+}
+
+/** Empty for a key that is no item of a list. */
+function listOfKey(key: Uint8Array): string {
+  return toMapKey(partsOf(key)?.[0] ?? new Uint8Array(0))
+}

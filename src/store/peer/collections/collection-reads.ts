@@ -1,0 +1,329 @@
+/**
+ * Reads and watches a collection: one entry, or all in order. An entry that cannot be read stops no
+ * other.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { keyBytesMax } from '../../../dynamo/core/limits.ts'
+import type {
+  Collection,
+  CollectionReads,
+  Entries,
+  EntriesOptions,
+  Entry,
+  Item,
+  LiveEntries,
+  LiveEntry
+} from '../../api/collections.ts'
+import type { Context, ContextInput } from '../../api/keys.ts'
+import type { Peer } from '../../api/peer.ts'
+import type {
+  GetResult,
+  RangeOptions,
+  Source,
+  WatchOptions,
+  WatchRangeOptions
+} from '../../api/requests.ts'
+import { checkRangeWatch, checkSignal } from '../../engine/input/call-input.ts'
+import { checkRange } from '../../engine/input/options.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { noContext } from '../mirror/edits.ts'
+import type { Mirrors } from '../mirror/mirrors.ts'
+import type { Projected, RowDecoder, Decoded } from '../mirror/projection.ts'
+import { keySubject, rangeSubject, type Subject } from '../mirror/subjects.ts'
+import { kindOf, textOf, utf8Bytes } from '../../support/text.ts'
+import type { ViewItem } from '../mirror/view-item.ts'
+import type { Formats } from './formats.ts'
+import { following } from './live-reads.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { unknownEntries, unknownEntry } from '../../api/unknown.ts'
+import type { CollectionChanges, ListChanges } from '../../api/changes.ts'
+import { mapped } from '../../engine/runtime/iterators.ts'
+import { firstValue, fitting } from '../../api/first-value.ts'
+import type { Rendered } from '../../api/rendered.ts'
+import { isShownAlone } from '../mirror/rendered-subject.ts'
+
+/**
+ * The key of an entry. An item of a list cannot be empty, and takes two bytes more than `list:id`,
+ * which was once the key of every entry. So the few ids that fit only into that plain key still
+ * have it.
+ */
+export function entryKey(
+  list: string,
+  given: unknown
+): string | readonly [list: string, id: string] {
+  const id = checkedId(given)
+  const plainBytes = utf8Bytes(list) + 1 + utf8Bytes(id)
+  return id === '' || (plainBytes <= keyBytesMax && plainBytes + 2 > keyBytesMax)
+    ? `${list}:${id}`
+    : [list, id]
+}
+
+export function checkedId(id: unknown): string {
+  if (typeof id === 'string') return id
+  throw new StoreError(
+    'ERR_KEY_TYPE',
+    `the id in a collection must be a string, got ${kindOf(id)}.`
+  )
+}
+
+/**
+ * Stands for a context that covers a value which did not open. It is no valid token, so every write
+ * refuses a copy of it too.
+ */
+export const withheldContext: Context = Uint8Array.of(0)
+
+export function usableContext(context: ContextInput): ContextInput {
+  if (context !== withheldContext) return context
+  throw new StoreError(
+    'ERR_DECRYPTION',
+    "This write would replace a value that did not open: see the read's error. " +
+      'Or put without a context.'
+  )
+}
+
+export interface ReadParts {
+  readonly peer: Peer
+  readonly mirrors: Mirrors
+  /** Throws while the peer does not run. */
+  mustRun(): void
+}
+
+export function collectionReads<Value>(
+  { peer, mirrors, mustRun }: ReadParts,
+  list: string,
+  formats: Formats<Value>,
+  isDataType = false
+): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
+  const itemOf = (
+    id: string,
+    { siblings, context }: Pick<GetResult, 'siblings' | 'context'>
+  ): Omit<Item<Value>, 'from'> => {
+    const read = formats(id).read(siblings)
+    return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }
+  }
+  const entryOf = entryDecoder(formats)
+  const watchOne = (id: string, options?: WatchOptions): AsyncIterable<Item<Value>> => {
+    mustRun()
+    const subject = keySubject(keyBytes(entryKey(list, id)))
+    return mirrors.watch(
+      subject,
+      { limit: 1, decode: row => ({ row }) },
+      checkSignal('watch', options),
+      ({ rows: [only], from }) => ({
+        ...itemOf(id, only as ViewItem),
+        from
+      })
+    )
+  }
+  const watchAll = (options?: WatchRangeOptions): AsyncIterable<Entries<Value>> => {
+    mustRun()
+    const { range, signal } = checkRangeWatch('watch', list, options, Infinity)
+    return mirrors.watch(
+      rangeSubject(range),
+      { limit: range.limit, decode: entryOf },
+      signal,
+      entriesOf
+    )
+  }
+  const entries = async (call: string, options?: EntriesOptions): Promise<Entries<Value>> => {
+    const first = checkRange(list, options, call)
+    const firstPage = first.firstPage ?? { from: first.from, to: first.to }
+    const read: Decoded<Entry<Value>, Unreadable>[] = []
+    let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
+      undefined,
+      'owners',
+      true
+    ]
+    do {
+      const cursor: RangeOptions | undefined = next && {
+        [options?.reverse === true ? 'to' : 'from']: next
+      }
+      const limit = options?.limit ?? pageEntries
+      const page = await peer.range(list, { ...options, limit, firstPage, ...cursor })
+      for (const item of page.entries) read.push(entryOf(item, undefined))
+      next = page.next
+      if (page.from === 'kept') from = 'kept'
+      // Owners that answer again give a newer page than the kept ones before it.
+      isWhole &&= page.isWhole && page.from === from
+      if (options?.limit !== undefined || options?.bytesMax !== undefined) break
+    } while (next !== undefined)
+    return {
+      entries: read.flatMap(({ row }) => row ?? []),
+      unreadable: read.flatMap(({ fault }) => fault ?? []),
+      next,
+      from,
+      isWhole
+    }
+  }
+  /** How a live value begins: with rendered rows, if they fit and nothing newer has been shown. */
+  const beginning = <State>(
+    initial: Rendered<Value> | null | undefined,
+    part: string | WatchRangeOptions
+  ): Beginning<State> => {
+    const rendered = fitting(initial, { peer, list }, part)
+    if (rendered !== undefined) mirrors.noteRendered(rendered)
+    let last: unknown
+    return {
+      noteShown: ({ rows, isKnown }) => {
+        if (last !== undefined && rows !== last) mirrors.noteChange(list)
+        // The step from rendered rows to the peer's is no change.
+        last = isKnown && !(rendered && isShownAlone(rendered)) ? rows : undefined
+      },
+      first: rendered && isShownAlone(rendered) ? (firstValue(rendered) as State) : undefined,
+      subjectOf: plain => (rendered ? mirrors.withRendered(plain, rendered, isDataType) : plain)
+    }
+  }
+  return {
+    peer,
+    list,
+    get: async (id, options) => {
+      const result = await peer.get(entryKey(list, id), options)
+      const item = { ...itemOf(id, result), from: result.from }
+      if (item.error !== undefined && item.value === undefined) throw item.error
+      return item
+    },
+    decode: (id, siblings) => formats(id).read(siblings),
+    entries: options => entries('entries', options),
+    keys: async options => (await entries('keys', options)).entries.map(({ id }) => id),
+    watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
+      typeof id === 'object' || id === undefined
+        ? watchAll(id)
+        : watchOne(id, options)) as CollectionReads<Value>['watch'],
+    changes: options => collectionChanges(peer.changes(list, options), formats),
+    live: options => {
+      const { first, subjectOf, noteShown } = beginning<LiveEntries<Value>>(
+        options?.initial,
+        options ?? {}
+      )
+      return following<LiveEntries<Value>, Entry<Value>, Unreadable>(
+        peer.stopped(),
+        unknownEntries,
+        {
+          first,
+          follow: (signal, follower) => {
+            const { range } = checkRangeWatch('live', list, options, Infinity, ['initial'])
+            mirrors.follow(
+              subjectOf(rangeSubject(range)),
+              { limit: range.limit, decode: entryOf },
+              signal,
+              follower
+            )
+          },
+          stateOf: projected => {
+            noteShown(projected)
+            return { ...entriesOf(projected), error: undefined }
+          }
+        }
+      )
+    },
+    liveEntry: (id, options) => {
+      const initial = typeof options === 'number' ? undefined : options?.initial
+      const { first, subjectOf, noteShown } = beginning<LiveEntry<Value>>(initial, id)
+      return following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(
+        peer.stopped(),
+        unknownEntry,
+        {
+          first,
+          follow: (signal, follower) =>
+            mirrors.follow(
+              subjectOf(keySubject(keyBytes(entryKey(list, id)))),
+              {
+                limit: 1,
+                decode: (item, before) => ({ row: continued(before, itemOf(id, item)) })
+              },
+              signal,
+              follower
+            ),
+          stateOf: projected => {
+            noteShown(projected)
+            return { ...unknownEntry, ...projected.rows[0], from: projected.from }
+          }
+        }
+      )
+    },
+    sync: id => peer.sync(id === undefined ? { list } : { key: entryKey(list, id) })
+  }
+}
+
+interface Beginning<State> {
+  readonly first: State | undefined
+  readonly subjectOf: (plain: Subject) => Subject
+  readonly noteShown: (projected: Projected<unknown, unknown>) => void
+}
+
+/** Entries that `entries()` reads and decodes at a time. */
+const pageEntries = 500
+
+type Unreadable = Entries<unknown>['unreadable'][number]
+
+/**
+ * Decodes each version of an item once for all readers of a collection. An entry whose value is as
+ * before stays the same object.
+ */
+function entryDecoder<Value>(
+  formats: Formats<Value>
+): RowDecoder<Entry<Value>, Unreadable>['decode'] {
+  const decoded = new WeakMap<ViewItem, Decoded<Entry<Value>, Unreadable>>()
+  return (item, before) => {
+    const known = decoded.get(item)
+    if (known !== undefined) return known
+    const id = textOf(item.item)
+    if (id === undefined) return {}
+    const { value, error, newerVersion } = formats(id).read(item.siblings)
+    const row =
+      value === undefined
+        ? undefined
+        : before !== undefined &&
+            before.newerVersion === newerVersion &&
+            isSameData(before.value, value)
+          ? before
+          : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
+    const turned = { row, fault: error && { id, error } }
+    decoded.set(item, turned)
+    return turned
+  }
+}
+
+function entriesOf<Value>({
+  rows,
+  faults,
+  next,
+  from,
+  isWhole
+}: Projected<Entry<Value>, Unreadable>): Entries<Value> {
+  return { entries: rows, unreadable: faults, next, from, isWhole }
+}
+
+/**
+ * The next state of one entry, with the same value object if that is as before. An edit keeps the
+ * context that it was made to.
+ */
+function continued<State extends Omit<Item<unknown>, 'from'>>(
+  before: State | undefined,
+  now: State
+): State {
+  const value = isSameData(before?.value, now.value) ? before?.value : now.value
+  return { ...now, value, context: now.context === noContext ? before?.context : now.context }
+}
+
+/**
+ * Decodes the pages of a collection's feed. An entry that cannot be read stops no other, and is not
+ * taken for a deleted one.
+ */
+function collectionChanges<Value>(
+  pages: AsyncIterable<ListChanges>,
+  formats: Formats<Value>
+): AsyncIterable<CollectionChanges<Value>> {
+  return mapped(pages, page => {
+    const read = page.changes.flatMap(({ itemText: id, siblings }) =>
+      id === undefined ? [] : [{ id, ...formats(id).read(siblings) }]
+    )
+    return {
+      ...page,
+      changes: read.flatMap(({ id, value, error }) =>
+        value === undefined && error !== undefined ? [] : [{ id, value }]
+      ),
+      unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
+    }
+  })
+}

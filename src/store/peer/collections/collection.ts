@@ -1,0 +1,540 @@
+/**
+ * Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has
+ * their options, and says what each write does.
+ */
+import { writeStep } from '../../support/write-step.ts'
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { folded, retryIdOf } from '../../../dynamo/core/request-names.ts'
+import type {
+  CodecCollection,
+  CodecCollectionOptions,
+  Collection,
+  CollectionOptions,
+  DataTypeCollection,
+  DataTypeCollectionOptions,
+  EntryCheck
+} from '../../api/collections.ts'
+import type {
+  DeleteResult,
+  PutResult,
+  SiblingInfo,
+  UpdateChange,
+  UpdateOptions,
+  WriteOptions
+} from '../../api/requests.ts'
+import { KnownCounts } from '../../crdt/known-counts.ts'
+import { amended, type Amendment, type Site } from '../../crdt/moves.ts'
+import { UnknownFields } from '../../crdt/unknown-fields.ts'
+import { decodeStore, encodeStore } from '../../crdt/dot-store.ts'
+import { validated } from '../../crdt/schema.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { noContext } from '../mirror/edits.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { kindOf, utf8 } from '../../support/text.ts'
+import { Amending } from './amending.ts'
+import { checkedFormat } from './checked-format.ts'
+import type { Clearings } from './clearing.ts'
+import {
+  checkedId,
+  collectionReads,
+  entryKey,
+  usableContext,
+  withheldContext,
+  type ReadParts
+} from './collection-reads.ts'
+import type { Editor, Expected } from './editor.ts'
+import { AlreadyStored } from './entry-write.ts'
+import {
+  codecFormat,
+  dataTypeFormat,
+  isEncrypted,
+  jsonCopy,
+  plain,
+  type Format,
+  type Formats
+} from './formats.ts'
+import type { Notices } from './notices.ts'
+import type { ContextInput } from '../../api/keys.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+
+type Key = ReturnType<typeof entryKey>
+type Updater<Value> = (value: Value | undefined) => Value | undefined
+
+interface CollectionParts extends ReadParts {
+  readonly random: Random
+  readonly editor: Editor
+  readonly clearings: Clearings
+  readonly notices: Notices
+}
+
+/** What a batch needs to write the entries of a collection. */
+export interface EntryWriting {
+  readonly list: string
+  readonly formats: Formats<unknown>
+  /** Only with a codec: checks a value, and gives its bytes before any encryption. */
+  readonly encode?: (value: unknown) => Uint8Array
+}
+
+/** Ends an update whose change leaves the entry as it is. */
+class Unchanged extends Error {}
+
+/** The collections of one peer. */
+export class Collections {
+  readonly #parts: CollectionParts
+  /** By the `update` of each collection, which a copy of its object has too. */
+  readonly #writings = new WeakMap<object, EntryWriting>()
+  readonly #counts = new KnownCounts()
+  readonly #fields = new UnknownFields()
+  readonly amending = new Amending()
+
+  constructor(parts: CollectionParts) {
+    this.#parts = parts
+  }
+
+  open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
+    const checked = checkOptions(name, options) as
+      | DataTypeCollectionOptions<Value>
+      | CodecCollectionOptions<Value>
+    return 'of' in checked ? this.#ofDataType(name, checked) : this.#ofCodec(name, checked)
+  }
+
+  /** `undefined` for anything but a collection of this peer. */
+  writingOf(collection: unknown): EntryWriting | undefined {
+    return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
+  }
+
+  #formats<Value>(
+    list: string,
+    { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
+    inner: Formats<Value>
+  ): Formats<Value> {
+    return (id, expiresAt) => {
+      const plainFormat = inner(id, expiresAt)
+      const format = isEncrypted(codec)
+        ? codec.wrap(plainFormat, this.#parts, [list, checkedId(id)])
+        : plainFormat
+      return check === undefined ? format : checkedFormat(format, check, { list, id, expiresAt })
+    }
+  }
+
+  /** Asks the check about a write whose bytes do not depend on the entry. */
+  #check(key: Key, { check }: Format<unknown>, value?: Uint8Array): void {
+    const { editor } = this.#parts
+    if (check !== undefined) editor.preparing(key, () => check(editor.siblingsShown(key), value))
+  }
+
+  #clearOf(list: string, formats: Formats<unknown>): Collection<unknown>['clear'] {
+    return async options => {
+      formats('').check?.(undefined)
+      return this.#parts.clearings.clearCollection(list, group => groupOf(list, group), options)
+    }
+  }
+
+  #keyToWrite(list: string, id: string): Key {
+    return this.#parts.editor.preparing([list, id], () => entryKey(list, id))
+  }
+
+  #ofDataType<Value>(
+    list: string,
+    given: DataTypeCollectionOptions<Value>
+  ): DataTypeCollection<Value> {
+    const { editor } = this.#parts
+    const type = plain(given.of)
+    const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
+    const formats = this.#formats(list, given, id => {
+      const site: Site = {
+        list,
+        id,
+        nowMs: () => editor.nowMs,
+        amend: amendment =>
+          this.amending.add(JSON.stringify([list, id]), amendment, all =>
+            this.#amend(list, id, given, all)
+          )
+      }
+      return dataTypeFormat(
+        given,
+        metNewer,
+        type.needsDots ? this.#counts.of(site) : undefined,
+        type.shape === undefined ? undefined : this.#fields.of(site, type, given.version ?? 1)
+      )
+    })
+    return {
+      ...collectionReads(this.#parts, list, formats, true),
+      ...(isEncrypted(given.of) && { isEncrypted: true }),
+      type,
+      in: group => this.#ofDataType(groupOf(list, group), given),
+      clear: options =>
+        this.amending.after(async () => {
+          const result = await this.#clearOf(list, formats)(options)
+          for (const each of [list, ...(options?.groups ?? []).map(group => groupOf(list, group))])
+            for (const memory of [this.#counts, this.#fields])
+              memory.noteCleared(each, editor.nowMs)
+          return result
+        }),
+      put: async (id, value, options) => {
+        const key = this.#keyToWrite(list, id)
+        const copy = editor.preparing(key, () => jsonCopy(value))
+        const change = { isPut: true, valueAfter: () => copy }
+        const expiresAt = options?.expiresAt ?? Infinity
+        return this.amending.after(() =>
+          editor.write(key, formats(id, options?.expiresAt), change, { ...options, expiresAt })
+        )
+      },
+      update: this.#updateOf(list, formats),
+      delete: async (id, options) => {
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
+        // A check needs the entry. If that is not shown, the delete reads it first.
+        const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
+        if (isChecked) this.#check(key, ofEntry)
+        if (isChecked && !isEncrypted(given.of))
+          return this.amending.after(() => editor.delete(key, ofEntry, marked(options, ofEntry)))
+        const staying: Expected['staying'] = shown => {
+          ofEntry.noteDelete?.(shown)
+          return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+        }
+        return this.amending.after(() =>
+          editor.showing(key, { staying }, options, () => this.#deleteOpened(key, ofEntry, options))
+        )
+      }
+    }
+  }
+
+  /** Writes nothing if the entry has gone, or lacks nothing. */
+  async #amend<Value>(
+    list: string,
+    id: string,
+    given: DataTypeCollectionOptions<Value>,
+    amendments: readonly Amendment[]
+  ): Promise<void> {
+    const inner = dataTypeFormat(given)
+    const write: Format<unknown>['write'] = (siblings, _value, writer) => {
+      const merged = inner.merge(siblings)
+      const store = merged && amended(decodeStore(merged), amendments, writer)
+      if (store === undefined) throw new Unchanged()
+      return encodeStore(store)
+    }
+    // A role may add the entry and not edit it. Its user has asked for no edit, so none is refused.
+    const check: EntryCheck = amending => {
+      try {
+        given.check?.(amending)
+      } catch {
+        throw new Unchanged()
+      }
+    }
+    const options = { of: given.of, check: given.check && check }
+    const format = this.#formats<unknown>(list, options, () => ({ ...inner, write }))(id)
+    const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
+    await this.#parts.editor
+      .write(entryKey(list, id), format, change, {})
+      .catch((error: unknown) => {
+        if (!(error instanceof Unchanged)) throw error
+      })
+  }
+
+  #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
+    const { peer, random, editor } = this.#parts
+    const format = codecFormat(given)
+    const formats = this.#formats(list, given, () => format)
+    const encode = (value: unknown): Uint8Array =>
+      plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
+    return {
+      ...collectionReads(this.#parts, list, formats),
+      ...(isEncrypted(given.codec) && { isEncrypted: true }),
+      in: group => this.#ofCodec(groupOf(list, group), given),
+      clear: this.#clearOf(list, formats),
+      put: async (id, context, value, options) => {
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id, options?.expiresAt)]
+        const { sealed } = ofEntry
+        const bytes = editor.preparing(key, () => encode(value))
+        const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
+          this.#check(key, ofEntry, stored)
+          return editor.showing(
+            key,
+            { staying: stayingBeside(context), value: stored },
+            options,
+            () => peer.put(key, context, stored, marked(named, ofEntry))
+          )
+        }
+        if (sealed === undefined) return put(bytes, options)
+        editor.preparing(key, () => usableContext(context))
+        const requestId = (options?.requestId ??
+          retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
+        return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
+      },
+      update: this.#updateOf(list, formats, encode),
+      delete: async (id, context, options) => {
+        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
+        editor.preparing(key, () => usableContext(context))
+        this.#check(key, ofEntry)
+        const staying = options?.force === true ? () => [] : stayingBeside(context)
+        return editor.showing(key, { staying }, options, () =>
+          peer.delete(key, context, marked(options, ofEntry))
+        )
+      }
+    }
+  }
+
+  /** A forced delete that is refused if a value does not open, or by the check. */
+  async #deleteOpened(
+    key: Key,
+    format: Format<unknown>,
+    options: WriteOptions | undefined
+  ): Promise<DeleteResult> {
+    let rounds = 0
+    const round: UpdateChange = (_values, siblings) => {
+      if (rounds++ > 0) return format.merge(siblings)
+      const { error } = format.read(siblings)
+      if (error?.code === 'ERR_DECRYPTION') throw error
+      if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
+      format.check?.(siblings)
+      format.noteDelete?.(siblings)
+      return undefined
+    }
+    try {
+      const { durable, context } = await this.#parts.peer.update(
+        key,
+        round,
+        marked(options, format)
+      )
+      return { existed: true, durable, context }
+    } catch (error) {
+      if (!(error instanceof Unchanged)) throw error
+      const { values, context } = await this.#parts.peer.get(key, {
+        signal: options?.signal,
+        timeoutMs: options?.timeoutMs
+      })
+      return {
+        existed: false,
+        durable: true,
+        context: values.length === 0 ? context : withheldContext
+      }
+    }
+  }
+
+  #updateOf<Value>(
+    list: string,
+    formats: Formats<Value>,
+    encode?: EntryWriting['encode']
+  ): Collection<Value>['update'] {
+    const update = async (
+      id: string,
+      change: Updater<Value>,
+      options?: UpdateOptions
+    ): Promise<PutResult | undefined> =>
+      this.#update(
+        list,
+        this.#keyToWrite(list, id),
+        formats(id, options?.expiresAt),
+        change,
+        options
+      )
+    this.#writings.set(update, { list, formats, ...(encode && { encode }) })
+    // It answers `undefined` only if the change does.
+    return update as Collection<Value>['update']
+  }
+
+  async #update<Value>(
+    list: string,
+    key: Key,
+    format: Format<Value>,
+    change: Updater<Value>,
+    options: UpdateOptions | undefined
+  ): Promise<PutResult | undefined> {
+    this.#parts.editor.preparing(key, () => mustBeChange(change))
+    const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
+      const next = changedValue(format, change, siblings, () =>
+        this.#parts.notices.changeNotReturned(list)
+      )
+      if (next === undefined) throw new Unchanged()
+      return next
+    }
+    try {
+      return await this.amending.after(() =>
+        this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
+      )
+    } catch (error) {
+      if (error instanceof Unchanged) return undefined
+      if (error instanceof AlreadyStored) return this.#resultOf(key, error.sibling, options)
+      throw error
+    }
+  }
+
+  /**
+   * The result of an update that had nothing to write. It names the write whose value the update
+   * has left as it was.
+   */
+  async #resultOf(
+    key: Key,
+    { dot, requestId, writer }: SiblingInfo,
+    options: UpdateOptions | undefined
+  ): Promise<PutResult> {
+    const read = await this.#parts.peer.get(key, {
+      signal: options?.signal,
+      timeoutMs: options?.timeoutMs
+    })
+    const context = read.siblings.every(
+      sibling => sibling.dot === dot || sibling.value === undefined
+    )
+      ? read.context
+      : noContext
+    return {
+      context,
+      acknowledged: [],
+      hinted: [],
+      durable: this.#isOnServer(key),
+      coordinator: writer ?? '',
+      requestId,
+      dot,
+      siblings: 1,
+      w: 0,
+      n: read.n
+    }
+  }
+
+  /** For a key whose value the owners have. They may all be tabs, or peers without a disk. */
+  #isOnServer(key: Key): boolean {
+    const { peer } = this.#parts
+    const state = peer.sync({ key }).snapshot()
+    if (state === 'saved here' || state === 'waiting for the network') return false
+    return peer.members().some(({ durable }) => durable)
+  }
+}
+
+/** The options of a write, with what the check says of it. */
+function marked<Options>(options: Options, format: Format<unknown>): Options {
+  return format.check ? { ...options, [writeStep]: format } : options
+}
+
+export function mustBeChange(change: unknown): void {
+  if (typeof change !== 'function')
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `update needs a function that makes the new value of the old one, got ${kindOf(change)}.`
+    )
+}
+
+/**
+ * What the function of an update makes of an entry's siblings. `notReturned` is called if it has
+ * changed its argument and returned nothing.
+ */
+export function changedValue<Value>(
+  format: Format<Value>,
+  change: Updater<Value>,
+  siblings: readonly SiblingInfo[],
+  notReturned: () => void
+): Value | undefined {
+  const { value, error } = format.read(siblings)
+  // The write would supersede the sibling that could not be read.
+  if (error !== undefined) throw error
+  const next = change(value)
+  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned()
+  if (next instanceof Promise)
+    throw new StoreError(
+      'ERR_VALUE_NOT_SERIALIZABLE',
+      'The function of an update must not be async. Await what it needs before the call.'
+    )
+  return next
+}
+
+/**
+ * True if a value differs from a new read of it. Instances of a codec's classes differ from read to
+ * read anyway, so nothing can be said of them.
+ */
+function wasChanged(value: unknown, readAgain: () => unknown): boolean {
+  if (typeof value !== 'object') return false
+  const fresh = readAgain()
+  return !isSameData(value, fresh) && isSameData(fresh, readAgain())
+}
+
+/**
+ * Only the running peer can look into a context. It is most likely that of what is shown, and a
+ * write without one supersedes nothing.
+ */
+function stayingBeside(context: ContextInput): Expected['staying'] {
+  return shown => (context === undefined || context === null ? shown : [])
+}
+
+/**
+ * A retry counts once only if it has the same bytes, so the name of the request is the salt.
+ * Whether `requestId` is a stored id, which has its name already, shows only in the sealed bytes.
+ */
+function sealedFor(
+  requestId: unknown,
+  bytes: Uint8Array,
+  seal: NonNullable<Format<unknown>['sealed']>
+): Uint8Array {
+  const id = String(requestId) as RequestId
+  const sealed = seal(bytes, utf8(withoutValue(id)))
+  return folded(id) === id || requestOf(id, sealed) === id
+    ? sealed
+    : seal(bytes, utf8(withoutValue(folded(id))))
+}
+
+/** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */
+function groupOf(list: string, group: string): string {
+  if (typeof group !== 'string')
+    throw new StoreError(
+      'ERR_KEY_TYPE',
+      `in() needs the name of a group of ${JSON.stringify(list)} as a string, got ${kindOf(group)}.`
+    )
+  return `${list}:${group.replaceAll(/[\\:]/g, '\\$&')}`
+}
+
+function checkOptions<Options extends object>(name: unknown, options: Options): Options {
+  const reader = new OptionReader('collection options', options, [
+    'of',
+    'version',
+    'upgrade',
+    'schema',
+    'codec',
+    'merge',
+    'checkMerge',
+    'check'
+  ])
+  const need = (holds: boolean, problem: string): void =>
+    holds ? undefined : reader.problem('ERR_OPTIONS', problem)
+  const has = (option: string, ...methods: readonly string[]): boolean =>
+    reader.check(option, () =>
+      methods.every(
+        each => typeof Reflect.get(Object(plain(reader.get(option))), each) === 'function'
+      )
+    ) === true
+  const lacks = (...names: readonly string[]): boolean =>
+    names.every(each => reader.get(each) === undefined)
+  need(
+    typeof name === 'string' && name !== '' && !name.includes(':'),
+    'the name of a collection must be a text of at least one character and without colons, ' +
+      'so that no two collections share a key'
+  )
+  need(
+    lacks('schema') ||
+      reader.check('schema', () => '~standard' in Object(reader.get('schema'))) === true,
+    'schema must be a Standard Schema'
+  )
+  need(lacks('check') || typeof reader.get('check') === 'function', 'check must be a function')
+  if (lacks('of')) {
+    const merge = reader.get('merge')
+    need(
+      typeof merge === 'function' || merge === 'last-write-wins',
+      'give a data type as of, or a merge: ' +
+        "a function that makes one value of several, or 'last-write-wins', " +
+        'which loses concurrent writes'
+    )
+    need(has('codec', 'encode', 'decode'), 'codec must have encode and decode, e.g. json()')
+    need(lacks('version', 'upgrade'), 'version and upgrade need a data type (of)')
+    reader.boolean('checkMerge', false)
+  } else {
+    need(has('of', 'read', 'write'), 'of must be a data type, e.g. record({ title: text() })')
+    need(lacks('codec', 'merge', 'checkMerge'), 'a data type (of) takes no codec and no merge')
+    need(
+      lacks('upgrade') || typeof reader.get('upgrade') === 'function',
+      'upgrade must be a function'
+    )
+    need(lacks('upgrade') || !lacks('version'), 'upgrade needs a version')
+    reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
+  }
+  reader.finish()
+  return Object.fromEntries(reader.names.map(each => [each, reader.get(each)])) as Options
+}

@@ -1,0 +1,325 @@
+/**
+ * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
+ * written by a call of the running peer.
+ *
+ * An edit is made to what this tab shows if that is *fit*: it is current, or the device knows that
+ * it is offline. Any other edit is made to what the running peer reads. What others have written
+ * meanwhile is merged with the result, like any concurrent write.
+ *
+ * An *early* update is one of a value that is on the screen and not fit, as just after a start.
+ * It is made at once too, because a text field that waits loses the letters that are typed
+ * meanwhile. But it is sent only when the owners have answered, and is made again to their value if
+ * it would undo a change. Only then does the application's function run twice.
+ */
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { retryIdOf } from '../../../dynamo/core/request-names.ts'
+import { hybridTime, wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { DeleteResult, PutResult, SiblingInfo, WriteOptions } from '../../api/requests.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import {
+  checkRequestOptions,
+  type CheckedRequestOptions,
+  type requestOptions
+} from '../../engine/input/options.ts'
+import { hasValue, PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
+import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { ShownEdit } from '../../sync/requests/update.ts'
+import { textOf } from '../../support/text.ts'
+import { preparing } from '../service/failing-early.ts'
+import type { Link } from '../service/link.ts'
+import { Actors, type Writer } from '../../crdt/actors.ts'
+import type { Clearings } from './clearing.ts'
+import { EntryWrite, type Basis, type OwnSibling, type ValueChange } from './entry-write.ts'
+import type { Format } from './formats.ts'
+import { renderedAmong } from '../mirror/rendered-subject.ts'
+
+type Siblings = readonly SiblingInfo[]
+type Key = string | readonly [list: string, id: string]
+
+/** What a plain put or delete is expected to leave of an entry. */
+export interface Expected {
+  /** The siblings that stay, of those that are shown. */
+  staying(shown: Siblings): Siblings
+  readonly value?: Uint8Array
+}
+
+/** An expiry that is further away than this comes after the end of its call. */
+const callMsMax = 3_600_000
+
+export class Editor {
+  readonly #link: Link
+  readonly #edits: PendingEdits
+  readonly #clearings: Clearings
+  readonly #actors: Actors
+
+  constructor(link: Link, edits: PendingEdits, clearings: Clearings) {
+    this.#link = link
+    this.#edits = edits
+    this.#clearings = clearings
+    this.#actors = new Actors(link, link.random)
+  }
+
+  /** Writes the value that `change` makes. */
+  async write<Value>(
+    key: Key,
+    format: Format<Value>,
+    change: ValueChange<Value>,
+    options: unknown
+  ): Promise<PutResult> {
+    const edit = this.#editOf(key)
+    const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
+    const mayBeMade = !request.named.includes('r')
+    const shown = this.#shown(edit, request, mayBeMade && !change.isPut)
+    const basis = mayBeMade ? this.#basisOf(edit, shown, change.isPut) : 'read'
+    const write = new EntryWrite({
+      link: this.#link,
+      edits: this.#edits,
+      edit,
+      request,
+      format,
+      change,
+      shown,
+      newWriter: name => this.writer(key, change.isPut, name),
+      sibling: (value, beside) => this.sibling(value, beside),
+      isExpired: () => this.#leftMs(request) <= 0
+    })
+    // Ann adds a task, and types its title while the put still waits for the owners.
+    if (change.isPut && mayBeMade) edit.makeNow = write.makeNow
+    const onScreen = write.makeToScreen(basis)
+    // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
+    // not replace that one, and could even lose to it.
+    const asShown = this.#edits.isAnyUnfinished(edit.key)
+      ? undefined
+      : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+    const patience = patienceOf(change, basis, asShown)
+    const rendered = renderedAmong(write.base)
+    const call = (): Promise<PutResult> =>
+      this.#send(
+        edit,
+        write,
+        patience,
+        rendered.length === 0 ? request : { ...request, rendered },
+        asShown
+      )
+    const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
+    write.noteSuccess()
+    return result
+  }
+
+  /** Hands an edit to the running peer, which asks `write` for the bytes. */
+  async #send<Value>(
+    edit: PendingEdit,
+    write: EntryWrite<Value>,
+    patience: Patience,
+    request: CheckedRequestOptions,
+    asShown: ShownEdit | undefined
+  ): Promise<PutResult> {
+    const caller = { signal: request.signal, back: write.answer }
+    const written = await this.#link.call('update', caller, edit.key, patience, request, asShown)
+    // If this tab has hung in the middle of the call, the leader has written the edit as it was
+    // shown, or its draft, and no round has told the id.
+    edit.setRequest(retryIdOf(written.requestId as RequestId))
+    return written
+  }
+
+  /** The writer for one edit of an entry. `name` is that of the caller's request id. */
+  writer(key: Key, isPut: boolean, name?: string): Writer {
+    return this.#actors.writer(key, this.nowMs, isPut, name)
+  }
+
+  /** What this tab shows of an entry, if it shows a value. */
+  siblingsShown(key: Key): Siblings | undefined {
+    const siblings = this.#edits.shown(keyBytes(key))?.siblings
+    return siblings !== undefined && hasValue(siblings) ? siblings : undefined
+  }
+
+  /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
+  preparing<Value>(key: Key, prepare: () => Value): Value {
+    return preparing(this.#link, key, prepare)
+  }
+
+  /**
+   * Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the
+   * edits behind it would wait too.
+   */
+  async delete(
+    key: Key,
+    format: Format<unknown>,
+    options: WriteOptions | undefined
+  ): Promise<DeleteResult> {
+    const edit = this.#editOf(key)
+    const request = this.#request(edit, 'delete', { ...options, force: true })
+    const shown = this.#shown(edit, request)
+    const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown)
+    const rendered = renderedAmong(shown?.siblings ?? [])
+    format.noteDelete?.(shown?.siblings ?? [])
+    const caller = {
+      signal: request.signal,
+      back: async (siblings: Siblings) => format.noteDelete?.(siblings)
+    }
+    return this.showing(key, { staying: () => [] }, options, () =>
+      this.#clearings.inTurn(edit.key, () =>
+        this.#link.call('delete', caller, edit.key, undefined, { ...request, isMade, rendered })
+      )
+    )
+  }
+
+  /**
+   * Makes a call whose value does not depend on what is stored, and shows what it is expected to
+   * leave.
+   */
+  async showing<Result>(
+    key: Key,
+    { staying, value }: Expected,
+    options: unknown,
+    call: () => Promise<Result>
+  ): Promise<Result> {
+    const edit = this.#editOf(key)
+    const request = this.#request(edit, value === undefined ? 'delete' : 'put', options)
+    const shown = this.#shown(edit, request)
+    // The running peer may not know an entry that shows no value. Its delete then fails, so no
+    // later edit is made to the result.
+    const isSure = value !== undefined || (shown !== undefined && hasValue(shown.siblings))
+    if (shown !== undefined)
+      edit.setResult(
+        [
+          ...staying(shown.siblings),
+          ...(value === undefined ? [] : [this.sibling(value, shown.siblings)])
+        ],
+        isSure
+      )
+    return this.#during(edit, request, call)
+  }
+
+  #editOf(key: Key): PendingEdit {
+    return new PendingEdit(this.preparing(key, () => keyBytes(key)))
+  }
+
+  /** Shows an edit during its call, but not beyond the expiry that the call names. */
+  #during<Result>(
+    edit: PendingEdit,
+    request: CheckedRequestOptions,
+    call: () => Promise<Result>
+  ): Promise<Result> {
+    const writing = this.#edits.during(edit, call)
+    const leftMs = this.#leftMs(request)
+    if (leftMs > callMsMax) return writing
+    const cancel = this.#link.clock.schedule(Math.max(leftMs, 0), () => {
+      if (edit.item !== undefined) edit.setResult([], edit.isFinal)
+      this.#edits.show(edit)
+    })
+    writing.then(cancel, cancel)
+    return writing
+  }
+
+  #leftMs({ expiresAtMs }: CheckedRequestOptions): number {
+    return (expiresAtMs || Infinity) - this.nowMs
+  }
+
+  /**
+   * The time by the servers' clocks. A device whose clock is ahead must not hide live values, or
+   * date edits so that later ones lose.
+   */
+  get nowMs(): number {
+    return this.#link.clock.wallMs() - this.#link.clockLeadMs
+  }
+
+  #request(
+    { key }: PendingEdit,
+    kind: keyof typeof requestOptions,
+    options: unknown,
+    call = kind
+  ): CheckedRequestOptions {
+    return preparing(this.#link, key, () => {
+      this.#link.mustRun()
+      return checkRequestOptions(this.#link.options, kind, options, call)
+    })
+  }
+
+  /**
+   * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has
+   * counted. Nor is an edit of a list that is being cleared, because what is shown of it is about
+   * to go. With `isBuiltOn`, an update is about to be made to what is shown.
+   */
+  #shown(
+    { key }: PendingEdit,
+    { requestId, signal }: CheckedRequestOptions,
+    isBuiltOn = false
+  ): ShownEntry | undefined {
+    if (requestId !== undefined || signal?.aborted === true || this.#clearings.holdsBack(key))
+      return undefined
+    if (isBuiltOn) this.#edits.makeWaitingPuts(key)
+    return this.#edits.shown(key)
+  }
+
+  /** What an edit is made to. It also notes in the edit whether that may be an old value. */
+  #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isPut: boolean): Basis {
+    if (shown === undefined) return 'read'
+    if (this.#isFit(shown)) {
+      edit.isEarly = shown.edit?.isEarly === true
+      return 'fit'
+    }
+    const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isOverdue(shown)
+    edit.isEarly = isTypedInto && !isPut
+    return edit.isEarly ? 'early' : 'read'
+  }
+
+  #isFit(shown: ShownEntry): boolean {
+    return shown.isKnown && shown.isEditable && !this.#isOverdue(shown)
+  }
+
+  /** A tab that has just woken up may still show an overdue value. The running peer decides that. */
+  #isOverdue({ siblings }: ShownEntry): boolean {
+    return (keptExpiryMs(siblings) || Infinity) <= this.nowMs
+  }
+
+  /**
+   * A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside
+   * it.
+   */
+  sibling(value: Uint8Array, beside: Siblings): OwnSibling {
+    const { peerId, replicaId, clock } = this.#link
+    const time = hybridTime(
+      clock.wallMs(),
+      beside.map(sibling => sibling.hybridTime)
+    )
+    return {
+      value,
+      text: textOf(value),
+      writer: peerId,
+      writerReplica: replicaId,
+      wallTimeMs: wallTimeMs(time),
+      hybridTime: time,
+      expiresAt: undefined,
+      requestId: '',
+      dot: `${replicaId}:0`
+    }
+  }
+}
+
+/**
+ * When the running peer waits for the owners (`requests/edit-basis.ts`). An edit of a fit value
+ * gains nothing by waiting. An early one waits only if it can be stored meanwhile.
+ */
+function patienceOf(
+  { isPut, isUrgent }: ValueChange<unknown>,
+  basis: Basis,
+  asShown: ShownEdit | undefined
+): Patience {
+  if (isUrgent === true || basis === 'fit') return 'never'
+  if (basis === 'early') return asShown === undefined ? 'never' : 'drafted'
+  return isPut ? 'if-known' : 'always'
+}
+
+function shownEdit(
+  value: Uint8Array,
+  base: Siblings,
+  { expiresAtMs }: CheckedRequestOptions
+): ShownEdit {
+  return {
+    value,
+    base: base.map(sibling => sibling.value),
+    expiresAtMs: expiresAtMs ?? keptExpiryMs(base)
+  }
+}

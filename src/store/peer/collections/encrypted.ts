@@ -1,0 +1,207 @@
+/**
+ * Values that the peers which store them cannot read. Each sibling is opened on the caller's
+ * device, merged there, and sealed again.
+ *
+ * A stored value is `1 · length of the key id · key id · nonce (24) · ciphertext · tag (16)`, by
+ * XChaCha20-Poly1305. The cluster, the entry's key and the key id are authenticated, so a value
+ * cannot be moved. An older value of the same entry can be replayed.
+ */
+import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
+import { concatBytes, fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
+import type { Codec, Encrypted } from '../../api/collections.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { DataType } from '../../api/data-types.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import type { Format, Wrapper, Sealer } from './formats.ts'
+
+export interface EncryptionKey {
+  /** Stored readably with each value: 1 to 32 letters, digits, dots, hyphens or underscores. */
+  readonly id: string
+  /** 32 random bytes, or their base64url text. Not a password. */
+  readonly key: Uint8Array | string
+}
+
+interface DerivedKey {
+  readonly id: string
+  readonly forValues: Uint8Array
+  readonly forNonces: Uint8Array
+}
+
+/** The first one seals. */
+type Keyring = readonly [DerivedKey, ...DerivedKey[]]
+
+const formatVersion = 1
+const nonceBytes = 24
+const KEY_ID = /^[\w.-]{1,32}$/
+
+/**
+ * Encrypts the values of a collection: wrap its `codec`, or its data type (`of`). The first key
+ * encrypts, and all keys decrypt. Key names, sizes, writers and times stay readable. A value grows
+ * by 42 bytes and the key id.
+ *
+ * A value that does not open is reported as `ERR_DECRYPTION`. Its siblings stay readable, and
+ * writes that would replace it are refused. Throws `ERR_OPTIONS` for bad keys.
+ *
+ * @example peer.collection('notes', { of: encrypted(record({ title: text() }), [{ id: '2026', key }]) })
+ */
+export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(
+  codec: Inner,
+  keys: readonly EncryptionKey[]
+): Encrypted<Inner> {
+  const keyring = keyringOf(keys)
+  const wrapper: Wrapper<Inner> = {
+    inner: codec,
+    wrap: (format, sealer, key) => encryptedFormat(format, keyring, sealer, key)
+  }
+  return wrapper
+}
+
+export function keyringOf(keys: unknown): Keyring {
+  const [first, ...others] = (Array.isArray(keys) ? Array.from(keys as unknown[]) : []).map(derived)
+  if (first === undefined || new Set([first, ...others].map(({ id }) => id)).size <= others.length)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'encrypted needs a list of keys with different ids, the newest first: [{ id, key }].'
+    )
+  return [first, ...others]
+}
+
+function derived(given: unknown): DerivedKey {
+  const { id, key } = Object(given) as Partial<Record<keyof EncryptionKey, unknown>>
+  const bytes = typeof key === 'string' ? fromBase64Url(key) : key
+  if (typeof id !== 'string' || !KEY_ID.test(id))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'The id of an encryption key has 1 to 32 letters, digits, dots, hyphens or underscores.'
+    )
+  if (!(bytes instanceof Uint8Array) || bytes.length !== 32 || bytes.every(byte => byte === 0))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'An encryption key is crypto.getRandomValues(new Uint8Array(32)), or its base64url text.'
+    )
+  return {
+    id,
+    forValues: hmacSha256(bytes, utf8('dynamesh values')),
+    forNonces: hmacSha256(bytes, utf8('dynamesh nonces'))
+  }
+}
+
+function encryptedFormat<Value>(
+  format: Format<Value>,
+  keyring: Keyring,
+  { peer, random }: Sealer,
+  key: readonly string[]
+): Format<Value> {
+  const place = [peer.cluster, ...key]
+  const sealed = (bytes: Uint8Array, salt = random.bytes(nonceBytes)): Uint8Array =>
+    seal(keyring[0], place, bytes, salt)
+  const opened = (sibling: SiblingInfo): SiblingInfo => {
+    const value = sibling.value && open(keyring, place, sibling.value)
+    return { ...sibling, value, text: value && textOf(value) }
+  }
+  const openable = (siblings: readonly SiblingInfo[]) => {
+    const readable: SiblingInfo[] = []
+    let error: StoreError | undefined
+    for (const sibling of siblings) {
+      try {
+        readable.push(opened(sibling))
+      } catch (cause) {
+        error = cause as StoreError
+      }
+    }
+    return { readable, error }
+  }
+  return {
+    ...format,
+    sealed,
+    read: siblings => {
+      const { readable, error } = openable(siblings)
+      return { ...format.read(readable), ...(error && { error }) }
+    },
+    write: (siblings, value, writer, isKept = false) => {
+      const readable = siblings.map(opened)
+      const bytes = format.write(readable, value, writer, isKept)
+      // A value that stays as it is must still move to the newest key, but like an upgrade not from
+      // a kept copy.
+      const same =
+        format.statesChanges &&
+        siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value
+      return same !== undefined && (isKept || keyIdOf(same) === keyring[0].id)
+        ? same
+        : sealed(bytes)
+    },
+    noteDelete: format.noteDelete && (siblings => format.noteDelete?.(openable(siblings).readable)),
+    overwrites: (base, own, theirs) =>
+      format.overwrites(base.map(opened), own.map(opened), theirs.map(opened)),
+    merge: siblings => {
+      const merged = format.merge(siblings.map(opened))
+      return merged && sealed(merged)
+    },
+    contains: (siblings, request) =>
+      format.statesChanges === true && format.contains(siblings.map(opened), request)
+  }
+}
+
+/**
+ * The nonce is a keyed hash of the salt and all else. So a repeated salt repeats a nonce only for
+ * the very same message.
+ */
+export function seal(
+  { id, forValues, forNonces }: DerivedKey,
+  place: readonly string[],
+  bytes: Uint8Array,
+  salt: Uint8Array
+): Uint8Array {
+  const bound = associatedData(id, place)
+  const nonce = hmacSha256(hmacSha256(forNonces, salt), concatBytes(bound, bytes)).subarray(
+    0,
+    nonceBytes
+  )
+  return concatBytes(
+    Uint8Array.of(formatVersion, id.length),
+    utf8(id),
+    nonce,
+    xchacha20poly1305(forValues, nonce, bound).encrypt(bytes)
+  )
+}
+
+export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Array): Uint8Array {
+  const nonceAt = 2 + (bytes[1] ?? 0)
+  const keyId = keyIdOf(bytes)
+  if (bytes[0] !== formatVersion || !KEY_ID.test(keyId))
+    throw unopened('is not encrypted: something else wrote it')
+  const key = keyring.find(({ id }) => id === keyId)
+  if (key === undefined)
+    throw unopened(`needs the key "${keyId}". Add it to the keys of encrypted()`, keyId)
+  try {
+    const nonce = bytes.slice(nonceAt, nonceAt + nonceBytes)
+    return xchacha20poly1305(key.forValues, nonce, associatedData(keyId, place)).decrypt(
+      bytes.subarray(nonceAt + nonceBytes)
+    )
+  } catch {
+    throw unopened(
+      `does not open with the key "${keyId}": the key is wrong, or the value was changed or moved`,
+      keyId
+    )
+  }
+}
+
+function keyIdOf(bytes: Uint8Array): string {
+  return String.fromCharCode(...bytes.subarray(2, 2 + (bytes[1] ?? 0)))
+}
+
+function associatedData(keyId: string, place: readonly string[]): Uint8Array {
+  return utf8(JSON.stringify([formatVersion, keyId, ...place]))
+}
+
+function unopened(why: string, keyId?: string): StoreError {
+  return new StoreError(
+    'ERR_DECRYPTION',
+    `A value of this entry ${why}. To give the entry up, use peer.delete with force.`,
+    {
+      details: { keyId }
+    }
+  )
+}

@@ -1,0 +1,65 @@
+/** What a collection's live values show before the first read, in an error, and after a stop. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Known } from '../../api/collections.ts'
+import type { LiveListener } from '../mirror/mirrors.ts'
+import type { Projected } from '../mirror/projection.ts'
+import { live, type Live } from '../../support/live.ts'
+import { isForgotten, untilStopped, type Stopped } from '../../engine/runtime/stop-reason.ts'
+
+interface Followed<State, Row, Fault> {
+  /** What a server has rendered, if anything. */
+  readonly first: State | undefined
+  /** Throws for bad arguments. */
+  follow(signal: AbortSignal, follower: LiveListener<Row, Fault>): void
+  stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
+}
+
+export function following<State extends Known, Row, Fault>(
+  stopped: Stopped,
+  unknown: State,
+  followed: Followed<State, Row, Fault>
+): Live<State> {
+  // What the user may no longer read leaves the screen. After another error, it is the best
+  // that there is.
+  const failed = (error: StoreError, shown: State): State =>
+    error.code === 'ERR_FORBIDDEN' || isForgotten(error)
+      ? { ...unknown, error }
+      : { ...shown, from: 'kept', error }
+  const value: Live<State> = live(followed.first ?? unknown, (set, signal) => {
+    let shown: Projected<Row, Fault> | undefined
+    const show = (projected: Projected<Row, Fault>): void => {
+      const { isKnown, isUnavailable, rows } = projected
+      const now = value.snapshot()
+      // While a read is on its way there are only this tab's edits. They replace neither an earlier
+      // read nor a refusal.
+      const isNoNews =
+        now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
+      if (projected === shown || (!isKnown && !isUnavailable && isNoNews)) return
+      shown = projected
+      set({
+        ...unknown,
+        ...followed.stateOf(projected),
+        isKnown,
+        ...(isUnavailable && { error: unavailable() })
+      })
+    }
+    const fail = (error: StoreError): void => {
+      const now = value.snapshot()
+      if (now.error?.code !== error.code) set(failed(error, now))
+    }
+    try {
+      followed.follow(signal, { show, fail })
+    } catch (error) {
+      fail(error as StoreError)
+    }
+  })
+  return untilStopped(stopped, value, failed)
+}
+
+function unavailable(): StoreError {
+  return new StoreError(
+    'ERR_NOT_KNOWN_YET',
+    'This device is offline, and has never read this list or entry. ' +
+      'It is shown once the device is online. You can put entries meanwhile.'
+  )
+}

@@ -1,0 +1,252 @@
+/**
+ * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the
+ * running peer tells them (`service/visit.ts`). How rooms work between peers is in
+ * `dynamo/protocol/presence/`.
+ */
+import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { presenceBytesMax, visitorsMax, visitorsOfPeerMax } from '../../../dynamo/core/limits.ts'
+import { presencePrefix } from '../../../dynamo/core/room-key.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { Presence, Visitor, Visitors } from '../../api/presence.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { live } from '../../support/live.ts'
+import { untilStopped, withReason } from '../../engine/runtime/stop-reason.ts'
+import { kindOf, utf8, utf8Bytes } from '../../support/text.ts'
+import { compare } from '../../crdt/dot-store.ts'
+import { copyWithoutMinusZero } from './json-codec.ts'
+import { ownOf, saidBy, type Own } from '../service/said.ts'
+import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
+
+/**
+ * - `alive`: the time between two signs of life to the running peer.
+ * - `takeover`: how long the visitors that an earlier leading tab told of are shown, while the new
+ *   one connects.
+ */
+const visitMs = { alive: 1000, takeover: 5000 } as const
+
+interface Somebody extends Own {
+  readonly id: string
+  readonly peerId: string
+}
+
+interface VisitParts {
+  readonly peer: Pick<Peer, 'peerId' | 'stopped'>
+  readonly clock: Clock
+  readonly random: { bytes(count: number): Uint8Array }
+  /** Makes the call `visit`. */
+  call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
+}
+
+export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
+  if (typeof room !== 'string')
+    throw new StoreError(
+      'ERR_KEY_TYPE',
+      `the name of a room must be a string, got ${kindOf(room)}.`
+    )
+  // The name must fit into the room's key.
+  keyBytes(presencePrefix + room)
+  let own: Own | undefined
+  let visit: Visit | undefined
+  const running = live<Visitors<State>>([], (set, signal) => {
+    visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
+    visit.set(own)
+    void visit.run(signal)
+  })
+  return {
+    ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
+    set: given => {
+      // A pointer's position is -0 after `Math.round(-0.25)`.
+      const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
+      if (typeof name !== 'string')
+        throw new StoreError(
+          'ERR_VALUE_TYPE',
+          `the name of a visitor must be a string, got ${kindOf(name)}.`
+        )
+      if (utf8Bytes(JSON.stringify([name, state])) > presenceBytesMax)
+        throw new StoreError(
+          'ERR_VALUE_TOO_LARGE',
+          `A visitor's name and state may have ${presenceBytesMax} bytes. ` +
+            'Put the rest into a collection.'
+        )
+      own = given === undefined ? undefined : { name, state }
+      visit?.set(own)
+    }
+  }
+}
+
+/** One stay in a room, until its last subscriber has gone or the peer stops. */
+class Visit {
+  readonly #parts: VisitParts
+  readonly #room: string
+  readonly #tell: (visitors: Visitors<unknown>) => void
+  readonly #stayId: string
+  #own: Own | undefined
+  #version = 0
+  #hasLeft = false
+  /** Resolves when the running peer is to be answered. */
+  #due = Promise.withResolvers<void>()
+  #others = new Map<string, Somebody>()
+  /** What earlier leading tabs told, until the present one tells it too. */
+  #earlier = new Map<string, Somebody>()
+  #earlierUntilMs = 0
+  #status: RoomNews['status'] = 'ok'
+  #shown: Visitors<unknown> | undefined
+  #cancelTick: () => void = () => undefined
+
+  constructor(parts: VisitParts, room: string, tell: (visitors: Visitors<unknown>) => void) {
+    this.#parts = parts
+    this.#room = room
+    this.#tell = tell
+    this.#stayId = toHex(parts.random.bytes(8))
+  }
+
+  set(own: Own | undefined): void {
+    if (this.#hasLeft) return
+    if (!equalBytes(saidBy(own), saidBy(this.#own))) {
+      this.#own = own
+      this.#version += 1
+      this.#wake()
+    }
+    this.#show()
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    signal.addEventListener('abort', () => this.#leave())
+    this.#tick()
+    try {
+      await this.#parts.call(utf8(this.#room), async question =>
+        'after' in question ? this.#stay(question.after) : this.#take(question)
+      )
+    } catch {
+      // The peer does not run, so nobody is here.
+    }
+    this.#leave()
+    this.#tell([])
+  }
+
+  /** The same as the visitor's name in the roster. */
+  get #id(): string {
+    return `${this.#parts.peer.peerId}/${this.#stayId}`
+  }
+
+  #leave(): void {
+    if (this.#own !== undefined) this.#version += 1
+    this.#own = undefined
+    this.#hasLeft = true
+    this.#cancelTick()
+    this.#wake()
+  }
+
+  #tick(): void {
+    const { clock } = this.#parts
+    this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
+    this.#wake()
+    if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
+    this.#earlier.clear()
+    this.#show()
+  }
+
+  #wake(): void {
+    this.#due.resolve()
+    this.#due = Promise.withResolvers()
+  }
+
+  async #stay(after: number): Promise<VisitAnswer> {
+    if (this.#version <= after && !this.#hasLeft) await this.#due.promise
+    return {
+      id: this.#stayId,
+      version: this.#version,
+      said: saidBy(this.#own),
+      hasLeft: this.#hasLeft
+    }
+  }
+
+  #take({ isFirst, changed, gone, status }: RoomNews): undefined {
+    if (this.#hasLeft) return
+    if (isFirst) {
+      this.#earlier = new Map([...this.#earlier, ...this.#others])
+      this.#earlierUntilMs = this.#parts.clock.monotonicMs() + visitMs.takeover
+      this.#others = new Map()
+    }
+    for (const id of gone) this.#others.delete(id)
+    for (const { id, peerId, said } of changed) {
+      const own = ownOf(said)
+      if (own === undefined) this.#others.delete(id)
+      else this.#others.set(id, { id, peerId, ...own })
+      this.#earlier.delete(id)
+    }
+    this.#status = status
+    this.#show()
+  }
+
+  /** A visitor that has not changed stays the same object, and so does the list. */
+  #show(): void {
+    if (this.#hasLeft) return
+    const self =
+      this.#own === undefined
+        ? []
+        : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
+    const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
+    const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
+    const visitors = [...new Map(all.map(each => [each.id, each])).values()]
+      .map(each => visitorOf(each, each === self[0], before.get(each.id)))
+      .sort((a, b) => compare(a.name, b.name) || compare(a.id, b.id))
+    const error = this.#error()
+    const isSame =
+      visitors.length === this.#shown?.length &&
+      visitors.every((visitor, index) => visitor === this.#shown?.[index])
+    if (isSame && error === this.#shown?.error) return
+    this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
+    this.#tell(this.#shown)
+  }
+
+  /** The same object while the reason is the same. */
+  #error(): StoreError | undefined {
+    const refusal = refusalOf(this.#status, this.#room, this.#own !== undefined)
+    const known = this.#shown?.error
+    return refusal?.[1] === known?.message ? known : refusal && new StoreError(...refusal)
+  }
+}
+
+function visitorOf(
+  { id, peerId, name, state }: Somebody,
+  self: boolean,
+  known: Visitor<unknown> | undefined
+): Visitor<unknown> {
+  const isSame =
+    known?.name === name &&
+    (known.state === state || JSON.stringify(known.state) === JSON.stringify(state))
+  return isSame ? known : { id, peerId, name, state, self }
+}
+
+function refusalOf(
+  status: RoomNews['status'],
+  room: string,
+  isShown: boolean
+): readonly [code: 'ERR_FORBIDDEN' | 'ERR_OVERLOADED', message: string] | undefined {
+  const name = JSON.stringify(room)
+  if (status === 'forbidden')
+    return [
+      'ERR_FORBIDDEN',
+      `The ticket has no grant to read the room ${name}. Give it one that covers that name.`
+    ]
+  if (status === 'overloaded')
+    return [
+      'ERR_OVERLOADED',
+      `The server of the room ${name} has no place left. It is asked again by itself.`
+    ]
+  if (!isShown) return undefined
+  if (status === 'read-only')
+    return [
+      'ERR_FORBIDDEN',
+      `Others do not see you: the ticket has no grant to write to the room ${name}.`
+    ]
+  if (status !== 'full') return undefined
+  const limits = `A room takes ${visitorsMax} visitors, and ${visitorsOfPeerMax} of one peer.`
+  return [
+    'ERR_OVERLOADED',
+    `Others may not see you until somebody leaves the room ${name}. ${limits}`
+  ]
+}

@@ -1,0 +1,325 @@
+/**
+ * The edits that this tab has made and its mirrors may not have yet. They let the screen change in
+ * the same frame as the user's click. There is one rule: a live value shows the last edit of an
+ * entry in place of the mirror's item, until the mirror has that edit or the edit has failed.
+ *
+ * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such
+ * sibling, and neither does a write that is superseded at once. So after the call has succeeded,
+ * the mirrors are asked to catch up, and only then is the edit removed. Otherwise a deleted entry
+ * would come back for a moment.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { folded } from '../../../dynamo/core/request-names.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { Context } from '../../api/keys.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { ViewItem } from './view-item.ts'
+import type { Mirror } from './mirror.ts'
+import { nameIn } from './subjects.ts'
+
+type Siblings = readonly SiblingInfo[]
+type GoesWithIt = (other: PendingEdit, isEarlier: boolean) => boolean
+
+/** What a live value shows of an entry. */
+export interface ShownEntry {
+  readonly siblings: Siblings
+  /** The edit that they come from, unless they are the mirror's. */
+  readonly edit: PendingEdit | undefined
+  /** False if the entry is not known, or the result of an earlier edit of it is not final yet. */
+  readonly isKnown: boolean
+  /**
+   * True if the entry is current, or the device knows that it is offline. Otherwise a newer value
+   * may be about to arrive from the owners.
+   */
+  readonly isEditable: boolean
+  /**
+   * True if the entry has a value, or has a live value of its own. A list that merely lacks it may
+   * not have got it yet.
+   */
+  readonly isOnScreen: boolean
+  /** True if the entry is not current: it is what this device had, and the owners may have more. */
+  readonly isKept: boolean
+  /** See `FirstRows.staleIn`. */
+  readonly isStale: ((sibling: SiblingInfo) => boolean) | undefined
+}
+
+/** The context of an edit that the running peer has not got yet. */
+export const noContext: Context = new Uint8Array(0)
+
+export class PendingEdit {
+  readonly key: Uint8Array
+  /** The entry as it is shown after this edit; `undefined` while that is not known. */
+  item: ViewItem | undefined
+  /** False until `item` is what the edit writes. No later edit may build on it before. */
+  isFinal = false
+  /**
+   * Only for a put: makes it final without the owners, if it is known what it replaces. That is the
+   * edit before it, or else what a mirror has `stored`.
+   */
+  makeNow: ((previous: PendingEdit | undefined, stored: Siblings | undefined) => void) | undefined
+  /** The edit whose result this one was made to, until the running peer has this one. */
+  previous: PendingEdit | undefined
+  /** True for an update of a value that may be old, and for those that are made to its result. */
+  isEarly = false
+  /** True if an early update was made again. Those that were made to its first result must be too. */
+  isRemade = false
+  /** Why it must not be written any more. */
+  failure: StoreError | undefined
+  /**
+   * Is called when it gets a `failure`. It has left the screen then, so its caller must not be kept
+   * waiting.
+   */
+  onFailure: (() => void) | undefined
+  /** The mirrors that have it. */
+  readonly arrivedIn = new Set<Mirror>()
+  #request: string | undefined
+
+  constructor(key: Uint8Array) {
+    this.key = key
+  }
+
+  setResult(siblings: Siblings, isFinal: boolean): void {
+    this.item = { item: partsOf(this.key)?.[1] ?? new Uint8Array(0), siblings, context: noContext }
+    this.isFinal = isFinal
+  }
+
+  /** The running peer is about to get it under this request id. */
+  setRequest(request: RequestId): void {
+    this.previous = undefined
+    this.#request = withoutValue(folded(request))
+  }
+
+  isAmong(siblings: Siblings): boolean {
+    return siblings.some(({ requestId }) => withoutValue(requestId as RequestId) === this.#request)
+  }
+}
+
+export class PendingEdits {
+  /** The edits of each key, in the order of their calls. */
+  readonly #queues = new Map<string, PendingEdit[]>()
+  readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
+
+  constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
+    this.#mirrorsOf = mirrorsOf
+  }
+
+  /** What this tab's live values show of a key; `undefined` if none of them would show it. */
+  shown(key: Uint8Array): ShownEntry | undefined {
+    const queue = this.#queues.get(toMapKey(key)) ?? []
+    const all = this.#mirrorsOf(key)
+      .filter(([mirror]) => showsEdits(mirror))
+      .map(([mirror, name]) => {
+        const entry = shownIn(mirror, name, onTopOf(mirror, queue))
+        const isSettled = queue.every(({ isFinal, arrivedIn }) => isFinal || arrivedIn.has(mirror))
+        return isSettled ? entry : { ...entry, isKnown: false }
+      })
+    // A mirror that has the last edit may also have what others wrote since. Among equals, the
+    // first one wins.
+    const rank = ({ isKnown, isEditable, isOnScreen, edit }: ShownEntry): number =>
+      Number(isKnown) * 8 +
+      Number(isEditable) * 4 +
+      Number(isEditable || isOnScreen) * 2 +
+      Number(edit === undefined)
+    return all.toSorted((a, b) => rank(b) - rank(a))[0]
+  }
+
+  /**
+   * Makes the puts of a key final that are shown and still wait for the owners, so that an update
+   * can build on them. They stay as they are if the update has to wait for something else anyway.
+   */
+  makeWaitingPuts(key: Uint8Array): void {
+    const queue = this.#queues.get(toMapKey(key)) ?? []
+    const waiting = queue.filter(isUnfinished)
+    const isShownPut = ({ item, makeNow }: PendingEdit): boolean =>
+      item !== undefined && makeNow !== undefined
+    if (waiting.length === 0 || !waiting.every(isShownPut)) return
+    const below = this.#mirrorsOf(key)
+      .filter(([mirror, name]) => showsEdits(mirror) && isLoadedIn(mirror, name))
+      .map(([mirror, name]) => shownIn(mirror, name, undefined))
+    if (below.length === 0) return
+    const stored = below.find(({ isKnown }) => isKnown)?.siblings
+    try {
+      for (const put of waiting) {
+        put.makeNow?.(queue[queue.indexOf(put) - 1], stored)
+        if (!put.isFinal) return
+      }
+    } catch {
+      // The put's own call reports why it cannot be made.
+    }
+  }
+
+  /** True if it is not settled yet what an edit of the key, or a batch with it, will write. */
+  isAnyUnfinished(key: Uint8Array): boolean {
+    return (this.#queues.get(toMapKey(key)) ?? []).some(isUnfinished)
+  }
+
+  /** True if {@link shown} has an answer. */
+  isShown(key: Uint8Array): boolean {
+    return this.#mirrorsOf(key).some(([mirror]) => showsEdits(mirror))
+  }
+
+  /** What is shown in place of a mirror's item, if anything. */
+  onTop(mirror: Mirror, name: string): ViewItem | undefined {
+    return this.#queues.size === 0
+      ? undefined
+      : onTopOf(mirror, this.#queues.get(mirror.subject.prefix + name) ?? [])?.item
+  }
+
+  /** The names in a mirror's range that have edits. */
+  namesIn({ subject }: Mirror): readonly string[] {
+    return [...this.#queues.keys()].flatMap(key => nameIn(subject, key) ?? [])
+  }
+
+  /** Makes the call that writes an edit, and shows the edit meanwhile. */
+  during<Result>(edit: PendingEdit, write: () => Promise<Result>): Promise<Result> {
+    const writing = write()
+    this.#add(edit)
+    writing.then(
+      () => this.#succeeded(edit),
+      (error: unknown) => this.#failed(edit, error)
+    )
+    // The edit is shown only after its call has begun. A listener may react with the next edit,
+    // whose call must come after this one.
+    this.show(edit)
+    return writing
+  }
+
+  /**
+   * A batch is about to make these edits. They have no result, so each is shown only when a mirror
+   * gets it, and until then no edit is made to what that mirror shows. The returned function removes
+   * them: at once if the batch has failed, and otherwise when the mirrors have caught up.
+   */
+  announce(edits: readonly PendingEdit[]): (isWritten: boolean) => Promise<void> {
+    for (const edit of edits) this.#add(edit)
+    const release = async (isWritten: boolean): Promise<void> => {
+      const mirrors = new Set(
+        edits.flatMap(({ key }) => this.#mirrorsOf(key).map(([mirror]) => mirror))
+      )
+      if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.readersCaughtUp()))
+      for (const edit of edits) this.#dequeue(edit, () => false)
+    }
+    let released: Promise<void> | undefined
+    return isWritten => (released ??= release(isWritten))
+  }
+
+  show({ key }: PendingEdit): void {
+    for (const [mirror, name] of this.#mirrorsOf(key))
+      for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
+  }
+
+  /** A mirror has got this item. If it has an edit, it also has those before it. */
+  noteArrival(mirror: Mirror, key: string, item: ViewItem): void {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) return
+    const { siblings } = item
+    const last = queue.findLastIndex(edit => edit.isAmong(siblings))
+    for (const edit of queue.slice(0, last + 1)) edit.arrivedIn.add(mirror)
+  }
+
+  /**
+   * A new mirror will have the edits that another one has had. It may never see their request ids,
+   * because another tab's edit may have superseded them, and they must not hide that edit.
+   */
+  noteNewMirror(mirror: Mirror): void {
+    for (const queue of this.#queues.values())
+      for (const { arrivedIn } of queue) if (arrivedIn.size > 0) arrivedIn.add(mirror)
+  }
+
+  async #succeeded(edit: PendingEdit): Promise<void> {
+    const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.arrivedIn.has(mirror))
+    if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
+    // An earlier edit of the entry may still wait for its quorum, and the screen must not go back
+    // to its value. One whose result is not final stays in the queue, because it may yet get one.
+    this.#remove(edit, (each, isEarlier) => {
+      if (isEarlier) each.item = undefined
+      return isEarlier && each.isFinal
+    })
+  }
+
+  /**
+   * Say that a user adds A to a list and then B, and the first edit fails. The value of the second
+   * still contains A, although the app was told that A was not written. So the edits that build on
+   * a failed one, and are not written yet, fail with it.
+   */
+  #failed(edit: PendingEdit, error: unknown): void {
+    const failed = new Set<PendingEdit | undefined>([edit])
+    this.#remove(edit, each => {
+      if (!failed.has(each.previous) || edit.isRemade) return false
+      failed.add(each)
+      each.failure = followsFailure(error)
+      each.onFailure?.()
+      return true
+    })
+  }
+
+  #add(edit: PendingEdit): void {
+    const key = toMapKey(edit.key)
+    this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
+  }
+
+  #remove(edit: PendingEdit, goesWithIt: GoesWithIt): void {
+    this.#dequeue(edit, goesWithIt)
+    this.show(edit)
+  }
+
+  #dequeue(edit: PendingEdit, goesWithIt: GoesWithIt): void {
+    const key = toMapKey(edit.key)
+    const queue = this.#queues.get(key) ?? []
+    const at = queue.indexOf(edit)
+    const left = queue.filter((each, index) => each !== edit && !goesWithIt(each, index < at))
+    if (left.length > 0) this.#queues.set(key, left)
+    else this.#queues.delete(key)
+  }
+}
+
+function isUnfinished({ isFinal, arrivedIn }: PendingEdit): boolean {
+  return !isFinal && arrivedIn.size === 0
+}
+
+function shownIn(mirror: Mirror, name: string, edit: PendingEdit | undefined): ShownEntry {
+  const { state, items, subject } = mirror
+  const siblings = (edit?.item ?? items.get(name))?.siblings
+  const isLoaded = isLoadedIn(mirror, name)
+  const isAbsent = isLoaded && state?.isWhole === true
+  const { first } = subject
+  const shown = siblings ?? []
+  return {
+    siblings: shown,
+    edit,
+    isKnown:
+      edit !== undefined || (state?.isKnown === true && (siblings !== undefined || isAbsent)),
+    isEditable:
+      isLoaded && state !== undefined && (state.isEditable || first?.isEditable(name) === true),
+    isOnScreen: isLoaded && (name === '' || hasValue(shown)),
+    isKept: state?.from !== 'owners',
+    isStale: first?.staleIn(name)
+  }
+}
+
+export function hasValue(siblings: Siblings): boolean {
+  return siblings.some(({ value }) => value !== undefined)
+}
+
+/** False for an item beyond the end of a window. */
+function isLoadedIn(mirror: Mirror, name: string): boolean {
+  return mirror.subject.order.isBefore(name, mirror.endCursor(Infinity))
+}
+
+function showsEdits({ readers }: Mirror): boolean {
+  for (const reader of readers) if (reader.showsEdits) return true
+  return false
+}
+
+function onTopOf(mirror: Mirror, queue: readonly PendingEdit[]): PendingEdit | undefined {
+  const last = queue.findLast(({ item }) => item !== undefined)
+  return last?.arrivedIn.has(mirror) === true ? undefined : last
+}
+
+function followsFailure(cause: unknown): StoreError {
+  const message =
+    'This edit was made to the result of an earlier one, which has failed: see the cause. ' +
+    'Nothing was written; make it again.'
+  return new StoreError(isStoreError(cause) ? cause.code : 'ERR_ABORTED', message, { cause })
+}

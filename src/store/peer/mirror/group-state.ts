@@ -1,0 +1,29 @@
+/** This tab's copy of the state of the group, as a live value. */
+import { live, type Live } from '../../support/live.ts'
+import type { GroupState } from '../../api/group.ts'
+import { untilStopped } from '../../engine/runtime/stop-reason.ts'
+import type { Link } from '../service/link.ts'
+
+export function groupState(link: Link): Live<GroupState> {
+  let latest: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
+  let subscription: AbortSignal | undefined
+  /** A snapshot must stay the same object until it changes. */
+  const update = (state: GroupState = latest): GroupState => {
+    if (JSON.stringify(state) !== JSON.stringify(latest)) latest = state
+    return latest
+  }
+  const read = (): GroupState => update(link.group())
+  const follow = (set: (state: GroupState) => void, signal: AbortSignal): void => {
+    subscription = signal
+    set(read())
+    // The call fails only when the peer has stopped, which `untilStopped` reports.
+    link.call('group', { signal, back: async state => set(update(state)) }).catch(() => undefined)
+  }
+  // Subscribers and snapshots must agree, or React could keep a state that nobody corrects.
+  const snapshot = (): GroupState => (subscription?.aborted === false ? latest : read())
+  return untilStopped(link.stopped, live(latest, follow, snapshot), (_reason, last) => ({
+    ...last,
+    online: [],
+    isReceiving: false
+  }))
+}

@@ -1,0 +1,241 @@
+/**
+ * This tab's copy of one range of the running peer's view. One stream of patches keeps it up to
+ * date, however many readers it has. It is as long as the largest limit among them.
+ */
+import { toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { Context } from '../../api/keys.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import type { Link } from '../service/link.ts'
+import type { RangeState } from '../../sync/watch/patches.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { SortedRows } from '../../engine/runtime/sorted-rows.ts'
+import type { Subject } from './subjects.ts'
+import type { ReceivedItem, ViewItem } from './view-item.ts'
+
+export interface MirrorReader {
+  readonly limit: number
+  /** True for a live value, which shows this tab's edits before the running peer has them. */
+  readonly showsEdits: boolean
+  /** True between two slices of a large change. */
+  readonly isBusy: boolean
+  /** An item has changed. More may follow before `refresh`. */
+  touch(name: string): void
+  refresh(): void
+  /** This tab's edits of an item have changed, which is to be shown at once. */
+  showEdit(name: string): void
+  /** The stream has ended: with an error, or because the peer has stopped. */
+  end(error: unknown): void
+}
+
+export interface MirrorEvents {
+  /** The running peer's view has this item for a key. */
+  itemReceived(key: string, item: ViewItem): void
+  ended(): void
+}
+
+/**
+ * One version of an item. It stays the same object when the running peer sends it again, as a new
+ * leader does. So a change of the leading tab redraws no row.
+ */
+class MirroredItem implements ViewItem {
+  /** The item as it was last received, and the number of the listing that it belongs to. */
+  received: ReceivedItem
+  listing = 0
+
+  constructor(received: ReceivedItem) {
+    this.received = received
+  }
+
+  get item(): Uint8Array {
+    return this.received.item
+  }
+
+  get siblings(): readonly SiblingInfo[] {
+    return this.received.siblings
+  }
+
+  get context(): Context {
+    return this.received.context
+  }
+}
+
+export class Mirror {
+  readonly subject: Subject
+  readonly items: SortedRows<MirroredItem>
+  readonly readers = new Set<MirrorReader>()
+  /** `undefined` until the running peer has sent a first complete change. */
+  state: RangeState | undefined
+  readonly #link: Link
+  readonly #events: MirrorEvents
+  readonly #id: string
+  readonly #ended = new AbortController()
+  /**
+   * The calls of `caughtUp` that wait, by their *mark*: a number that this tab sends to the running
+   * peer, and that comes back in a patch once the stream has caught up.
+   */
+  readonly #waiting = new Map<number, () => void>()
+  #lastMark = 0
+  #limit = 0
+  #listing = 0
+  #isListing = false
+
+  constructor(link: Link, subject: Subject, events: MirrorEvents) {
+    this.subject = subject
+    this.items = new SortedRows(subject.order)
+    this.#link = link
+    this.#events = events
+    this.#id = toHex(link.random.bytes(8))
+  }
+
+  add(reader: MirrorReader): void {
+    this.readers.add(reader)
+    if (this.#limit > 0) return this.#resize(Math.max(this.#limit, reader.limit))
+    this.#limit = reader.limit
+    const { first } = this.subject
+    if (first?.isAlone === true) {
+      for (const item of first.items) this.#put(item)
+      this.state = first.state
+    }
+    this.#follow().then(
+      () => this.#end(undefined),
+      (error: unknown) => this.#end(error)
+    )
+  }
+
+  remove(reader: MirrorReader): void {
+    if (!this.readers.delete(reader)) return
+    const shrink = (): void => {
+      if (this.readers.size === 0) this.#end(undefined)
+      else if (reader.limit === this.#limit)
+        this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
+    }
+    // When a limit changes, a UI framework unsubscribes from the old live value just before it
+    // subscribes to the new one. The mirror waits a microtask for that, or the list would be
+    // emptied and loaded again.
+    if (reader.showsEdits) void Promise.resolve().then(shrink)
+    else shrink()
+  }
+
+  /** The cursor up to which a reader with this limit sees the range. */
+  endCursor(limit: number): string {
+    const { order } = this.subject
+    const { names } = this.items
+    if (this.state === undefined) return order.end
+    if (names.length > limit) return order.after(names[limit - 1] as string)
+    return this.state.next === undefined ? order.end : toMapKey(this.state.next)
+  }
+
+  /** Resolves when the mirror has every write that has been answered by now, or has ended. */
+  async caughtUp(): Promise<void> {
+    if (this.#ended.signal.aborted) return
+    const mark = ++this.#lastMark
+    await new Promise<void>(resolve => {
+      this.#waiting.set(mark, resolve)
+      this.#link.call('markWatch', {}, this.#id, mark)
+    })
+  }
+
+  /** Like {@link caughtUp}, and its readers have decoded those writes too. */
+  async readersCaughtUp(): Promise<void> {
+    await this.caughtUp()
+    while ([...this.readers].some(({ isBusy }) => isBusy)) await pause(this.#link.clock, 0)
+  }
+
+  #resize(limit: number): void {
+    if (limit === this.#limit) return
+    this.#limit = limit
+    this.#link.call('resizeWatch', {}, this.#id, limit)
+  }
+
+  async #follow(): Promise<void> {
+    const { clock } = this.#link
+    const { signal } = this.#ended
+    let slice: TimeSlice | undefined
+    for await (const patch of this.subject.patches(this.#link, this.#id, this.#limit, signal)) {
+      if (signal.aborted) return
+      slice ??= new TimeSlice(clock)
+      // If the running peer knows nothing of the range, the items from an earlier leader go too.
+      if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
+      let isOver = false
+      for (const received of patch.changed) {
+        this.#put(received)
+        isOver = slice.isOverAfterRow(received.bytes) || isOver
+      }
+      for (const name of patch.removed) {
+        this.#set(name, undefined)
+        isOver = slice.isOverAfterRow() || isOver
+      }
+      if (patch.view !== undefined) this.#show(patch.view)
+      // In the leading tab, nothing else lets the page draw between the pieces of a long list.
+      else if (isOver) await pause(clock, 0)
+      if (isOver || patch.view !== undefined) slice = undefined
+    }
+  }
+
+  /** A *listing* sends all items of the range anew. Items that it lacks are removed at its end. */
+  #beginListing(): void {
+    this.#listing++
+    this.#isListing = true
+  }
+
+  #put(received: ReceivedItem): void {
+    const { name } = received
+    const known = this.items.get(name)
+    const item =
+      known !== undefined && isSameVersion(known.siblings, received.siblings)
+        ? known
+        : new MirroredItem(received)
+    item.received = received
+    item.listing = this.#listing
+    if (item !== known) this.#set(name, item)
+    this.#events.itemReceived(this.subject.prefix + name, item)
+  }
+
+  #set(name: string, item: MirroredItem | undefined): void {
+    this.items.set(name, item)
+    this.#touch(name)
+  }
+
+  #touch(name: string): void {
+    // Readers take the first listing as a whole.
+    if (this.state !== undefined) for (const reader of this.readers) reader.touch(name)
+  }
+
+  #show(state: RangeState): void {
+    if (this.#isListing)
+      for (const name of this.items.removeAll(({ listing }) => listing !== this.#listing))
+        this.#touch(name)
+    this.#isListing = false
+    this.state = state
+    for (const reader of this.readers) reader.refresh()
+    this.#release(state.mark)
+  }
+
+  #release(upTo: number): void {
+    for (const [mark, resolve] of this.#waiting) {
+      if (mark > upTo) return
+      this.#waiting.delete(mark)
+      resolve()
+    }
+  }
+
+  #end(error: unknown): void {
+    if (this.#ended.signal.aborted) return
+    this.#ended.abort()
+    this.#events.ended()
+    this.#release(Infinity)
+    const readers = [...this.readers]
+    this.readers.clear()
+    for (const reader of readers) reader.end(error)
+  }
+}
+
+/** A value that has expired keeps its dot, and shows as a delete. */
+function isSameVersion(a: readonly SiblingInfo[], b: readonly SiblingInfo[]): boolean {
+  const isSame = (one: SiblingInfo, other: SiblingInfo | undefined): boolean =>
+    one.dot === other?.dot &&
+    one.requestId === other.requestId &&
+    (one.value === undefined) === (other.value === undefined)
+  return a.length === b.length && a.every((one, index) => isSame(one, b[index]))
+}

@@ -1,0 +1,208 @@
+/**
+ * The mirrors of one tab, and the two ways to read them: a watch, which its reader pulls, and a
+ * live value, which calls its listeners.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { isStoreError, type StoreError } from '../../../dynamo/core/errors.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { abortable } from '../../engine/runtime/iterators.ts'
+import type { Link } from '../service/link.ts'
+import { PendingEdits } from './edits.ts'
+import { Mirror } from './mirror.ts'
+import { Projection, type Projected, type ProjectionEvents, type RowDecoder } from './projection.ts'
+import { isSameSubject, nameIn, type Subject } from './subjects.ts'
+import { outdatedRows } from '../../api/first-value.ts'
+import type { Rendered } from '../../api/rendered.ts'
+import { renderedSubject } from './rendered-subject.ts'
+
+/**
+ * How often a live value asks again after an error. A lost storage reopens, and the next ticket may
+ * have the grant.
+ */
+const retryMs = 1000
+const changedListsMax = 1024
+
+export interface LiveListener<Row, Fault> {
+  show(projected: Projected<Row, Fault>): void
+  fail(error: StoreError): void
+}
+
+export class Mirrors {
+  readonly edits = new PendingEdits(key => this.#of(key))
+  readonly #link: Link
+  /** By the prefix of their subjects. */
+  readonly #mirrors = new Map<string, readonly Mirror[]>()
+  readonly #rendered = new WeakMap<Rendered, Subject>()
+  /** By list, when a live value has last shown a change, by the servers' clock. */
+  readonly #changedAtMs = new RecentMap<string, number>(changedListsMax)
+
+  constructor(link: Link) {
+    this.#link = link
+  }
+
+  /** A live value of this list has shown a change. */
+  noteChange(list: string): void {
+    this.#changedAtMs.set(list, this.#link.clock.wallMs() - this.#link.clockLeadMs)
+  }
+
+  /** A live value is about to begin with these rows. */
+  noteRendered(rendered: Rendered): void {
+    const isOlder = rendered.readAt < (this.#changedAtMs.get(rendered.list) ?? 0)
+    if (isOlder && !this.#rendered.has(rendered)) outdatedRows.add(rendered)
+  }
+
+  /** All live values that begin with these rows share one subject, and so one mirror. */
+  withRendered(plain: Subject, rendered: Rendered, isDataType: boolean): Subject {
+    const subject =
+      this.#rendered.get(rendered) ?? renderedSubject(this.#link, plain, rendered, isDataType)
+    this.#rendered.set(rendered, subject)
+    return subject
+  }
+
+  /**
+   * Yields the latest state whenever it differs from the one before. It begins at the first `next`.
+   */
+  watch<Row, Fault, Result>(
+    subject: Subject,
+    decoder: Omit<RowDecoder<Row, Fault>, 'showsEdits'>,
+    signal: AbortSignal | undefined,
+    resultOf: (projected: Projected<Row, Fault>) => Result
+  ): AsyncIterableIterator<Result> {
+    return abortable(signal, aborted =>
+      this.#changes(subject, { ...decoder, showsEdits: false }, aborted, resultOf)
+    )
+  }
+
+  /** Shows the state with this tab's edits on top until the signal aborts, also after errors. */
+  follow<Row, Fault>(
+    subject: Subject,
+    decoder: Omit<RowDecoder<Row, Fault>, 'showsEdits'>,
+    signal: AbortSignal,
+    listener: LiveListener<Row, Fault>
+  ): void {
+    let stop: () => void
+    const begin = (): void => {
+      const changed = (): void => listener.show(projection.snapshot())
+      const ended = (error: unknown): void => {
+        stop = this.#link.clock.schedule(retryMs, begin)
+        if (error !== undefined) listener.fail(error as StoreError)
+      }
+      const projection = this.#open(subject, { ...decoder, showsEdits: true }, { changed, ended })
+      stop = () => projection.close()
+      projection.refresh()
+    }
+    signal.addEventListener('abort', () => stop())
+    begin()
+  }
+
+  async *#changes<Row, Fault, Result>(
+    subject: Subject,
+    decoder: RowDecoder<Row, Fault>,
+    aborted: AbortSignal,
+    resultOf: (projected: Projected<Row, Fault>) => Result
+  ): AsyncGenerator<Result, undefined, undefined> {
+    if (aborted.aborted) return
+    let wake = (): void => undefined
+    const end: { isReached: boolean; error?: unknown } = { isReached: false }
+    let shown: Projected<Row, Fault> | undefined
+    // A caller may await a put and then begin a watch, which must show that put. A mirror that
+    // other readers have begun may not have it yet, or may have a smaller limit. So it catches up
+    // first.
+    const isShared = this.#find(subject) !== undefined
+    let isBehind = false
+    const ended = (error?: unknown): void => {
+      end.isReached = true
+      end.error ??= error
+      projection.close()
+      wake()
+    }
+    const projection = this.#open(subject, decoder, { changed: () => wake(), ended })
+    const onAbort = (): void => ended()
+    aborted.addEventListener('abort', onAbort)
+    projection.refresh()
+    const catchUp = (): void => {
+      isBehind = true
+      void projection.caughtUp().then(() => ((isBehind = false), wake()))
+    }
+    if (isShared) catchUp()
+    const isReady = (): boolean =>
+      !isBehind &&
+      !projection.isBusy &&
+      (shown !== undefined ||
+        (projection.snapshot().isKnown &&
+          !projection.isFirstLoad &&
+          !(isShared && projection.isGrowing)))
+    try {
+      while (!end.isReached) {
+        if (isReady() && projection.snapshot() !== shown) {
+          shown = projection.snapshot()
+          yield resultOf(shown)
+          // A slow reader gets the latest state, and not one that is about to be replaced.
+          if (!aborted.aborted && projection.snapshot() !== shown) catchUp()
+        } else await new Promise<void>(resolve => (wake = resolve))
+      }
+      if (end.error !== undefined && !isClosed(end.error)) throw end.error as Error
+    } finally {
+      aborted.removeEventListener('abort', onAbort)
+      projection.close()
+    }
+  }
+
+  #open<Row, Fault>(
+    subject: Subject,
+    decoder: RowDecoder<Row, Fault>,
+    events: ProjectionEvents
+  ): Projection<Row, Fault> {
+    const mirror = this.#find(subject) ?? this.#begin(subject)
+    const projection = new Projection(
+      { mirror, edits: this.edits, clock: this.#link.clock },
+      decoder,
+      events
+    )
+    mirror.add(projection)
+    return projection
+  }
+
+  #find(subject: Subject): Mirror | undefined {
+    return this.#mirrors.get(subject.prefix)?.find(mirror => isSameSubject(mirror.subject, subject))
+  }
+
+  #begin(subject: Subject): Mirror {
+    const { prefix } = subject
+    const others = (): readonly Mirror[] =>
+      this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
+    const mirror: Mirror = new Mirror(this.#link, subject, {
+      itemReceived: (key, item) => this.edits.noteArrival(mirror, key, item),
+      ended: () =>
+        void (others().length > 0
+          ? this.#mirrors.set(prefix, others())
+          : this.#mirrors.delete(prefix))
+    })
+    this.#mirrors.set(prefix, [...others(), mirror])
+    this.edits.noteNewMirror(mirror)
+    return mirror
+  }
+
+  /**
+   * The mirrors in whose range a key lies, each with the name that it has there. Those of its list
+   * come first: they hear of a change first.
+   */
+  #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
+    if (this.#mirrors.size === 0) return []
+    const [whole, item] = [toMapKey(key), partsOf(key)?.[1]]
+    const prefixes = item === undefined ? [whole] : [whole.slice(0, -item.length), whole]
+    // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
+    const found: [Mirror, string][] = []
+    for (const prefix of prefixes)
+      for (const mirror of this.#mirrors.get(prefix) ?? []) {
+        const name = nameIn(mirror.subject, whole)
+        if (name !== undefined) found.push([mirror, name])
+      }
+    return found
+  }
+}
+
+function isClosed(error: unknown): boolean {
+  return isStoreError(error) && error.code === 'ERR_CLOSED'
+}

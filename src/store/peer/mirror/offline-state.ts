@@ -1,0 +1,40 @@
+/** This tab's copy of the state of the offline lists, as a live value. */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { live, type Live } from '../../support/live.ts'
+import type { OfflineState } from '../../api/offline.ts'
+import { untilStopped } from '../../engine/runtime/stop-reason.ts'
+import type { Link } from '../service/link.ts'
+import type { OfflineNews } from '../../sync/watch/patches.ts'
+
+const unknown: OfflineState = {
+  isKnown: false,
+  isReady: false,
+  lists: [],
+  bytes: 0,
+  bytesMax: 0,
+  error: undefined
+}
+
+export function offlineState(link: Link): Live<OfflineState> {
+  const state = live(unknown, (set, signal) => {
+    const back = async (news: OfflineNews): Promise<void> => set(stateOf(news))
+    link.call('offline', { signal, back }).catch((error: unknown) => {
+      if (isStoreError(error)) set({ ...unknown, error })
+    })
+  })
+  return untilStopped(link.stopped, state, error => ({ ...unknown, error }))
+}
+
+function stateOf(news: OfflineNews): OfflineState {
+  const lists = news.lists.map(({ error, ...list }) => ({
+    ...list,
+    error: error && new StoreError(error.code, error.message)
+  }))
+  return {
+    ...news,
+    lists,
+    isKnown: true,
+    isReady: lists.length > 0 && lists.every(({ isReady }) => isReady),
+    error: lists.find(({ error }) => error !== undefined)?.error
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * What one watch or live value sees of a mirror: the items within its limit, each decoded into a
+ * row. Only items that have changed are decoded again, so beside that a change costs one copy of an
+ * array. Many items are decoded in slices of time.
+ */
+import { fromMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { RangeChange } from '../../api/requests.ts'
+import type { RangeState } from '../../sync/watch/patches.ts'
+import type { PendingEdits } from './edits.ts'
+import type { Mirror, MirrorReader } from './mirror.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { SortedRows } from '../../engine/runtime/sorted-rows.ts'
+import type { ViewItem } from './view-item.ts'
+
+/** An item may give a row, a fault that says why it cannot be read, both or neither. */
+export interface Decoded<Row, Fault> {
+  readonly row?: Row | undefined
+  readonly fault?: Fault | undefined
+}
+
+export interface RowDecoder<Row, Fault> extends Pick<MirrorReader, 'limit' | 'showsEdits'> {
+  /** Must not throw. `before` is the row that the item had so far. */
+  decode(item: ViewItem, before: Row | undefined): Decoded<Row, Fault>
+}
+
+export interface Projected<Row, Fault> extends Omit<RangeChange, 'entries'> {
+  readonly rows: readonly Row[]
+  readonly faults: readonly Fault[]
+  /** False until the first read. The rows are only this tab's edits then. */
+  readonly isKnown: boolean
+  /** True if the first read is not even on its way, because the device is offline. */
+  readonly isUnavailable: boolean
+}
+
+export interface ProjectionEvents {
+  /** The snapshot may have changed. */
+  changed(): void
+  ended(error: unknown): void
+}
+
+export class Projection<Row, Fault> implements MirrorReader {
+  readonly limit: number
+  readonly showsEdits: boolean
+  readonly #parts: { readonly mirror: Mirror; readonly edits: PendingEdits; readonly clock: Clock }
+  readonly #decoder: RowDecoder<Row, Fault>
+  readonly #events: ProjectionEvents
+  readonly #rows: SortedRows<Row>
+  readonly #faults: SortedRows<Fault>
+  /** Items that have changed since they were decoded. */
+  readonly #touched = new Set<string>()
+  /** The cursor up to which it is to have rows, and the one up to which it has decoded them. */
+  #endCursor: string
+  #decodedCursor: string
+  #state: RangeState | undefined
+  #last:
+    | {
+        readonly all: readonly Row[]
+        readonly next: string
+        readonly projected: Projected<Row, Fault>
+      }
+    | undefined
+  #cancelSlice: (() => void) | undefined
+
+  constructor(
+    parts: { mirror: Mirror; edits: PendingEdits; clock: Clock },
+    decoder: RowDecoder<Row, Fault>,
+    events: ProjectionEvents
+  ) {
+    const { order } = parts.mirror.subject
+    this.limit = decoder.limit
+    this.showsEdits = decoder.showsEdits
+    this.#parts = parts
+    this.#decoder = decoder
+    this.#events = events
+    this.#rows = new SortedRows(order)
+    this.#faults = new SortedRows(order)
+    this.#endCursor = this.#decodedCursor = order.start
+  }
+
+  /** The same object until something changes. */
+  snapshot(): Projected<Row, Fault> {
+    const { order } = this.#parts.mirror.subject
+    const { from = 'kept', isKnown = false } = this.#state ?? {}
+    const isWhole = this.#state?.isWhole === true && this.#state.isOrphaned !== true
+    const { names, all } = this.#rows
+    // An edit that adds an entry pushes the last one out of a full window.
+    const isCut = names.length > this.limit
+    const next = isCut
+      ? order.after(names[this.limit - 1] as string)
+      : isKnown
+        ? this.#endCursor
+        : order.end
+    const last = this.#last?.projected
+    const projected: Projected<Row, Fault> = {
+      rows:
+        last !== undefined && all === this.#last?.all
+          ? last.rows
+          : isCut
+            ? all.slice(0, this.limit)
+            : all,
+      faults: this.#faults.all,
+      next:
+        next === this.#last?.next ? last?.next : next === order.end ? undefined : fromMapKey(next),
+      from,
+      isWhole,
+      isKnown,
+      isUnavailable: !isKnown && this.#state !== undefined
+    }
+    if (
+      last !== undefined &&
+      Object.entries(projected).every(([name, value]) => Reflect.get(last, name) === value)
+    )
+      return last
+    this.#last = { all, next, projected }
+    return projected
+  }
+
+  /** True while the mirror has a shorter range than this reader wants, and is loading the rest. */
+  get isGrowing(): boolean {
+    const { state, items } = this.#parts.mirror
+    return (
+      state?.from === 'owners' &&
+      !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
+    )
+  }
+
+  /** See {@link RangeState.isFirstLoad}. */
+  get isFirstLoad(): boolean {
+    return this.#state?.isFirstLoad === true
+  }
+
+  /** True between two slices of a large change. */
+  get isBusy(): boolean {
+    return this.#cancelSlice !== undefined
+  }
+
+  touch(name: string): void {
+    this.#touched.add(name)
+  }
+
+  refresh(): void {
+    const { mirror, clock } = this.#parts
+    this.#cancelSlice?.()
+    this.#cancelSlice = undefined
+    this.#moveEndCursor()
+    const slice = new TimeSlice(clock)
+    if (this.#decodeTouched(slice) && this.#decodeNewItems(slice)) {
+      // While the mirror grows, its rows must not count as whole, or an app that sums them would
+      // show a wrong total.
+      this.#state =
+        mirror.state && this.isGrowing
+          ? { ...mirror.state, from: 'kept', isWhole: false }
+          : mirror.state
+      this.#events.changed()
+    } else this.#cancelSlice = clock.schedule(0, () => this.refresh())
+  }
+
+  showEdit(name: string): void {
+    this.#decode(name)
+    this.#events.changed()
+  }
+
+  caughtUp(): Promise<void> {
+    return this.#parts.mirror.caughtUp()
+  }
+
+  end(error: unknown): void {
+    this.#cancelSlice?.()
+    this.#events.ended(error)
+  }
+
+  close(): void {
+    this.#cancelSlice?.()
+    this.#parts.mirror.remove(this)
+  }
+
+  #moveEndCursor(): void {
+    const { mirror, edits } = this.#parts
+    const endCursor = mirror.endCursor(this.limit)
+    if (endCursor === this.#endCursor) return
+    this.#endCursor = endCursor
+    if (mirror.subject.order.precedes(endCursor, this.#decodedCursor))
+      this.#decodedCursor = endCursor
+    this.#rows.cutAt(endCursor)
+    this.#faults.cutAt(endCursor)
+    if (this.showsEdits) for (const name of edits.namesIn(mirror)) this.touch(name)
+  }
+
+  /** False if the slice ended first. */
+  #decodeTouched(slice: TimeSlice): boolean {
+    for (const name of this.#touched) {
+      this.#touched.delete(name)
+      if (slice.isOverAfterRow(this.#decode(name))) return false
+    }
+    return true
+  }
+
+  /** Decodes the items that have come within the limit. False if the slice ended first. */
+  #decodeNewItems(slice: TimeSlice): boolean {
+    const { items, state, subject } = this.#parts.mirror
+    if (state === undefined) return true
+    const end = items.countBefore(this.#endCursor)
+    for (let index = items.countBefore(this.#decodedCursor); index < end; index++) {
+      const name = items.names[index] as string
+      if (!slice.isOverAfterRow(this.#decode(name))) continue
+      this.#decodedCursor = subject.order.after(name)
+      return false
+    }
+    this.#decodedCursor = this.#endCursor
+    return true
+  }
+
+  /** Returns the size of what the mirror has of the item. */
+  #decode(name: string): number {
+    const { mirror, edits } = this.#parts
+    if (!mirror.subject.order.isBefore(name, this.#endCursor)) return 0
+    const mirrored = mirror.state && mirror.items.get(name)
+    const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? mirrored
+    const { row, fault } =
+      item === undefined ? {} : this.#decoder.decode(item, this.#rows.get(name))
+    this.#rows.set(name, row)
+    this.#faults.set(name, fault)
+    return mirrored?.received.bytes ?? 0
+  }
+}

@@ -1,0 +1,319 @@
+/**
+ * A range or a key that begins with the rows that a server has rendered. Until the owners have
+ * answered, they are merged with this device's copy, write by write, because either may be the
+ * older one. They are never stored. `app/rendered/README.md` has the cases.
+ */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { covers, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
+import { parseDot } from '../../../dynamo/core/versions/dot.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import {
+  emptyRecord,
+  type Seen,
+  type SupersededWrite,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { boundBytes, outdatedRows, spanRead } from '../../api/first-value.ts'
+import type { Rendered, RenderedWrite } from '../../api/rendered.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
+import { isProvisional } from '../../sync/outbox/provisional.ts'
+import { siblingInfos } from '../../sync/requests/read-results.ts'
+import type { Link } from '../service/link.ts'
+import type { RangeState } from '../../sync/watch/patches.ts'
+import { noContext } from './edits.ts'
+import type { FirstRows, Subject } from './subjects.ts'
+import type { ReceivedItem, ReceivedPatch } from './view-item.ts'
+
+/** Rows that are older than this when they reach a peer have been in a cache. */
+const freshMs = 60_000
+/** So many entries are read at a time, to find out whether an owner lags. */
+const readsAtOnce = 32
+
+const renderedSiblings = new WeakSet<SiblingInfo>()
+const mergedRows = new WeakSet<Rendered>()
+
+/** True until a peer has merged these rows with its copy. After that they would be a step back. */
+export function isShownAlone(rendered: Rendered): boolean {
+  return !mergedRows.has(rendered) && !outdatedRows.has(rendered)
+}
+
+/** The writes among these that the running peer may not have. An edit must supersede them too. */
+export function renderedAmong(siblings: readonly SiblingInfo[]): readonly SupersededWrite[] {
+  return siblings
+    .filter(sibling => renderedSiblings.has(sibling))
+    .map(({ dot, requestId }) => ({ dot: parseDot(dot), request: requestId as RequestId }))
+}
+
+/** What a write has seen that is to leave these siblings as they are. */
+export function leavingOut(seen: Seen, siblings: readonly SiblingInfo[]): Seen {
+  if (siblings.length === 0) return seen
+  const dots = siblings.map(({ dot }) => parseDot(dot))
+  return {
+    context: withoutDots(seen.context, dots),
+    writes: seen.writes.filter(({ request }) => siblings.every(each => each.requestId !== request))
+  }
+}
+
+/** `isDataType` says that an edit of the rows can be merged with any older copy. */
+export function renderedSubject(
+  link: Link,
+  plain: Subject,
+  rendered: Rendered,
+  isDataType: boolean
+): Subject {
+  const first = new HandOver(link, plain, rendered, isDataType)
+  return {
+    ...plain,
+    first,
+    patches: (_, id, limit, signal) => first.merged(plain.patches(link, id, limit, signal), signal)
+  }
+}
+
+class HandOver implements FirstRows {
+  readonly #link: Link
+  readonly #plain: Subject
+  readonly #rendered: Rendered
+  readonly #isDataType: boolean
+  readonly #isOld: boolean
+  readonly #span: ReturnType<typeof spanRead>
+  readonly #writes: ReadonlyMap<string, readonly RenderedWrite[]>
+  /** The device's items within the span, by name. Those beyond it go to the mirror as they are. */
+  readonly #kept = new Map<string, ReceivedItem>()
+  /** Requests that were shown while they were unsent. They stay, whatever time they get. */
+  readonly #own = new Set<string>()
+  #isOver = false
+
+  constructor(link: Link, plain: Subject, rendered: Rendered, isDataType: boolean) {
+    this.#link = link
+    this.#plain = plain
+    this.#rendered = rendered
+    this.#isDataType = isDataType
+    this.#isOld = this.#nowMs - rendered.readAt > freshMs
+    this.#span = spanRead(rendered)
+    this.#writes = new Map(
+      rendered.writes.map(([id, writes]) => ['id' in rendered ? '' : toMapKey(utf8(id)), writes])
+    )
+  }
+
+  get isAlone(): boolean {
+    return isShownAlone(this.#rendered)
+  }
+
+  get items(): readonly ReceivedItem[] {
+    return [...this.#writes.keys()].flatMap(name => this.#mergedItem(name, emptyRecord) ?? [])
+  }
+
+  get state(): RangeState {
+    const next = 'id' in this.#rendered ? undefined : boundBytes(this.#rendered.next)
+    const isWhole = next === undefined
+    return { from: 'kept', next, isWhole, isKnown: true, isEditable: false, mark: 0 }
+  }
+
+  isEditable(name: string): boolean {
+    return !this.#isOver && this.#isDataType && this.#has(name)
+  }
+
+  staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined {
+    return !this.#isOver && this.#has(name) ? this.#isStale : undefined
+  }
+
+  async *merged(
+    patches: AsyncIterable<ReceivedPatch>,
+    signal: AbortSignal
+  ): AsyncGenerator<ReceivedPatch> {
+    const touched = new Set<string>()
+    let [mark, hasMore] = [-1, false]
+    try {
+      for await (const patch of patches) {
+        if (this.#isOver) {
+          yield patch
+          continue
+        }
+        const { view } = patch
+        const isFirst = patch.isFirst || view?.isKnown === false
+        if (isFirst) [mark, hasMore] = [-1, false]
+        const beyond = this.#withhold({ ...patch, isFirst }, touched)
+        hasMore ||= beyond.changed.length > 0
+        if (view === undefined) {
+          yield beyond
+          continue
+        }
+        const isOver = await this.#givesWayTo(view, signal)
+        // A delete of an entry that the device never had changes no item, but moves the mark.
+        if (isOver || view.from === 'owners' || view.mark !== mark)
+          for (const name of this.#names) touched.add(name)
+        mark = view.mark
+        const names = [...touched]
+        touched.clear()
+        const items = isOver
+          ? names.map(name => this.#kept.get(name))
+          : await this.#mergedItems(names, signal)
+        if (signal.aborted) return
+        this.#noteMerged(isOver)
+        yield {
+          isFirst,
+          changed: [...items.filter(item => item !== undefined), ...beyond.changed],
+          removed: [...names.filter((_, at) => items[at] === undefined), ...beyond.removed],
+          view: isOver || hasMore ? view : { ...this.state, isEditable: view.isEditable, mark }
+        }
+      }
+    } catch (error) {
+      // The live value tries again, and must not show what the user may no longer read.
+      if (!signal.aborted) this.#noteMerged(true)
+      throw error
+    }
+  }
+
+  async #givesWayTo(view: RangeState, signal: AbortSignal): Promise<boolean> {
+    return view.from === 'owners'
+      ? !(await this.#isOwnerBehind(view, signal))
+      : this.#isOld && view.isEditable && view.isWhole
+  }
+
+  /**
+   * A list comes from one owner. If that lacks a rendered entry, it lags, or the entry has just been
+   * deleted. A quorum can tell. Its answer also reaches the watch, which then sends another patch.
+   */
+  async #isOwnerBehind({ next }: RangeState, signal: AbortSignal): Promise<boolean> {
+    const names = this.#names.filter(
+      name => next === undefined || this.#plain.order.isBefore(name, toMapKey(next))
+    )
+    const merged = await this.#mergedItems(names, signal)
+    const differs = (name: string, item: Siblings | undefined): boolean =>
+      versionOf(item) !== versionOf(this.#kept.get(name))
+    const request = checkRequestOptions(this.#link.options, 'get', { signal })
+    const reads = names
+      .filter((name, at) => differs(name, merged[at]))
+      .slice(0, readsAtOnce)
+      .map(name =>
+        this.#link.call('get', request, this.#keyOf(name), request).then(
+          found => differs(name, found),
+          // Without a quorum, the one owner's answer stands.
+          () => false
+        )
+      )
+    return (await Promise.all(reads)).includes(true)
+  }
+
+  #noteMerged(isOver: boolean): void {
+    mergedRows.add(this.#rendered)
+    this.#isOver = isOver
+    if (isOver) this.#kept.clear()
+  }
+
+  /** Takes the items within the span out of a patch, and adds their names to `touched`. */
+  #withhold(patch: ReceivedPatch, touched: Set<string>): ReceivedPatch {
+    if (patch.isFirst) this.#kept.clear()
+    for (const item of patch.changed.filter(({ name }) => this.#has(name))) {
+      this.#kept.set(item.name, item)
+      touched.add(item.name)
+    }
+    for (const name of patch.removed) if (this.#kept.delete(name)) touched.add(name)
+    return {
+      ...patch,
+      changed: patch.changed.filter(({ name }) => !this.#has(name)),
+      removed: patch.removed.filter(name => !this.#has(name))
+    }
+  }
+
+  async #mergedItems(
+    names: readonly string[],
+    signal: AbortSignal
+  ): Promise<readonly (ReceivedItem | undefined)[]> {
+    // A patch has no deletes, and does not say which writes a value has superseded.
+    const differing = names.filter(name =>
+      this.#writes
+        .get(name)
+        ?.some(([dot]) => !this.#kept.get(name)?.siblings.some(kept => kept.dot === dot))
+    )
+    const keys = differing.map(name => this.#keyOf(name))
+    const found = keys.length === 0 ? [] : await this.#link.call('localRecords', { signal }, keys)
+    const records = new Map(differing.map((name, at) => [name, found[at]]))
+    return names.map(name => this.#mergedItem(name, records.get(name)))
+  }
+
+  /** Without a `record`, the device's item has all rendered writes. */
+  #mergedItem(name: string, record: WholeRecord | undefined): ReceivedItem | undefined {
+    const writes = this.#writes.get(name) ?? []
+    const item = this.#kept.get(name)
+    const kept = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
+    for (const { dot, requestId } of kept ?? [])
+      if (isProvisional(parseDot(dot))) this.#own.add(requestId)
+    const news = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
+    // An edit of the rendered writes covers them too, and leaves the older copy beside it.
+    const isLater = ({ hybridTime }: SiblingInfo): boolean =>
+      news.length === 0 && writes.some(([, , time]) => hybridTime > time)
+    const staying = (kept ?? []).filter(
+      sibling =>
+        isLater(sibling) || !this.#isStale(sibling) || writes.some(([dot]) => dot === sibling.dot)
+    )
+    const added = news.filter(
+      ([, requestId, , expiresAt]) =>
+        (expiresAt ?? Infinity) > this.#nowMs && !staying.some(own => own.requestId === requestId)
+    )
+    const values = [...staying.map(({ value }) => value), ...added.map(write => write[4])]
+    if (values.every(value => value === undefined || value === null)) return undefined
+    return {
+      name,
+      item: fromMapKey(name),
+      bytes: values.reduce((sum, value) => sum + (value?.length ?? 0), 0),
+      get context() {
+        return item?.context ?? noContext
+      },
+      get siblings() {
+        const copies = staying.map(sibling => ({ ...sibling, value: sibling.value?.slice() }))
+        return [...added.map(siblingOf), ...copies]
+      }
+    }
+  }
+
+  /** True for a write that the server would have rendered, had nothing superseded it. */
+  readonly #isStale = (sibling: SiblingInfo): boolean =>
+    sibling.wallTimeMs < this.#rendered.readAt &&
+    !this.#own.has(sibling.requestId) &&
+    !isProvisional(parseDot(sibling.dot))
+
+  get #names(): readonly string[] {
+    return [...new Set([...this.#writes.keys(), ...this.#kept.keys()])]
+  }
+
+  #keyOf(name: string): Uint8Array {
+    return fromMapKey(this.#plain.prefix + name)
+  }
+
+  #has(name: string): boolean {
+    return name >= this.#span.from && name < this.#span.to
+  }
+
+  get #nowMs(): number {
+    return this.#link.clock.wallMs() - this.#link.clockLeadMs
+  }
+}
+
+type Siblings = Pick<ReceivedItem, 'siblings'>
+
+/** Names the values of an item. An item without any is like none. */
+function versionOf(item: Siblings | undefined): string {
+  const dots = item?.siblings.flatMap(({ dot, value }) => (value === undefined ? [] : dot)) ?? []
+  return dots.toSorted().join()
+}
+
+function siblingOf([dot, requestId, hybridTime, expiresAt, bytes]: RenderedWrite): SiblingInfo {
+  const value = boundBytes(bytes)
+  const sibling = {
+    value,
+    text: value && textOf(value),
+    writer: undefined,
+    writerReplica: writerOf(requestId as RequestId),
+    wallTimeMs: wallTimeMs(hybridTime),
+    hybridTime,
+    expiresAt: expiresAt ?? undefined,
+    requestId,
+    dot
+  }
+  renderedSiblings.add(sibling)
+  return sibling
+}

@@ -1,0 +1,97 @@
+/**
+ * What can be mirrored: a range of a list, or one key. A key counts as a range with one item, so
+ * that one mirror serves both.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { CheckedRange } from '../../engine/input/options.ts'
+import type { Link } from '../service/link.ts'
+import { received, type ReceivedItem, type ReceivedPatch } from './view-item.ts'
+import { backwards, forwards, type Order } from '../../engine/runtime/sorted-rows.ts'
+import { mapped } from '../../engine/runtime/iterators.ts'
+import type { RangeState } from '../../sync/watch/patches.ts'
+
+/** Rows that a mirror has before the running peer has sent any (`rendered-subject.ts`). */
+export interface FirstRows {
+  /** False once they were merged with the device's copy. No mirror begins with them after that. */
+  readonly isAlone: boolean
+  readonly items: readonly ReceivedItem[]
+  readonly state: RangeState
+  /** True if an edit may be made to what is shown of an item, though that is not current. */
+  isEditable(name: string): boolean
+  /** Picks the writes of the device's copy that these rows hide; `undefined` if they hide none. */
+  staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined
+}
+
+export interface Subject {
+  /** What the keys of its items begin with, as a name. */
+  readonly prefix: string
+  /** The names of its items lie from `from` up to, but without, `to`. */
+  readonly from: string
+  readonly to: string
+  readonly order: Order
+  readonly first?: FirstRows
+  /** Starts the stream `id` at the running peer. */
+  patches(link: Link, id: string, limit: number, signal: AbortSignal): AsyncIterable<ReceivedPatch>
+}
+
+export function rangeSubject(range: CheckedRange): Subject {
+  const prefix = toMapKey(listPrefix(range.list))
+  return {
+    prefix,
+    from: range.from === undefined ? forwards.start : toMapKey(range.from),
+    to: range.to === undefined ? forwards.end : toMapKey(range.to),
+    order: range.reverse ? backwards : forwards,
+    patches: (link, id, limit, signal) =>
+      mapped(link.call('watchList', { signal }, { ...range, limit }, id), patch =>
+        received(link, prefix, patch)
+      )
+  }
+}
+
+/** Its one item has the empty name. */
+export function keySubject(key: Uint8Array): Subject {
+  return {
+    prefix: toMapKey(key),
+    from: '',
+    to: forwards.after(''),
+    order: forwards,
+    async *patches(link, id, _limit, signal) {
+      for await (const change of link.call('watch', { signal }, key, id)) {
+        const { siblings, from, isKnown, isEditable, mark } = change
+        const only = {
+          name: '',
+          item: new Uint8Array(0),
+          bytes: siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+          siblings,
+          get context() {
+            return change.context
+          }
+        }
+        yield {
+          isFirst: false,
+          changed: [only],
+          removed: [],
+          view: { from, isWhole: isKnown, next: undefined, isKnown, isEditable, mark }
+        }
+      }
+    }
+  }
+}
+
+/** The name that a key has in a subject; `undefined` if it lies outside. */
+export function nameIn({ prefix, from, to }: Subject, key: string): string | undefined {
+  const name = key.slice(prefix.length)
+  return key.startsWith(prefix) && name >= from && name < to ? name : undefined
+}
+
+export function isSameSubject(a: Subject, b: Subject): boolean {
+  return (
+    a.prefix === b.prefix &&
+    a.from === b.from &&
+    a.to === b.to &&
+    a.order === b.order &&
+    a.first === b.first
+  )
+}

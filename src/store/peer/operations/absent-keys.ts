@@ -1,0 +1,12 @@
+/** Spares an import into a lone server the read of each new key. */
+import { rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { Peer } from '../../api/peer.ts'
+import { runOf } from '../service/direct-link.ts'
+
+/** False in any doubt. The keys are then read as usual, which also reports a failing disk. */
+export async function lacksAll(peer: Peer, keys: readonly Uint8Array[]): Promise<boolean> {
+  const { protocol, storage } = runOf(peer)
+  if (!protocol.isLoneServer) return false
+  const rows = await storage.read(keys.map(rowKey)).catch(() => undefined)
+  return rows?.every(row => row === undefined) === true
+}

@@ -1,0 +1,18 @@
+/**
+ * Ends the tickets from before a restore. Ben's ticket may be of a team that he has joined after the
+ * backup, or one that a `renew` had ended, and the restored server knows of neither.
+ */
+import { lastRestore } from '../../support/restore-mark.ts'
+import type { Peer } from '../../api/peer.ts'
+import { runOf } from '../service/direct-link.ts'
+
+/**
+ * Until this peer stops, it refuses each device with such a ticket, which then fetches a new one.
+ * Its hello tells each device of the restore.
+ */
+export async function endEarlierTickets(peer: Peer): Promise<void> {
+  const { atMs, backupAtMs, lostSpansMs = [backupAtMs] } = await lastRestore(peer)
+  const { driver, ringPeer, connectivity } = runOf(peer)
+  if (atMs > 0) connectivity.ownRestore = { atMs, backupAtMs, lostSpansMs }
+  if (atMs > 0) driver.step(() => ringPeer.cutoffs.endAllUntil(atMs))
+}

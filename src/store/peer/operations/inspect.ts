@@ -1,0 +1,80 @@
+/** The asking side of `dynamo/protocol/inspection/inspector.ts`. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { spawn } from '../../../dynamo/protocol/machine/task.ts'
+import type { MessageOf } from '../../../dynamo/protocol/wire/messages.ts'
+import { aborted } from '../../engine/driver/calls.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { within } from '../../engine/runtime/wait.ts'
+
+/** Time for one request, beside the round trip. */
+const workMs = 15_000
+const pauseMs = 500
+const attemptsMax = 3
+
+type Question = Pick<MessageOf<'inspect'>, 'task'> &
+  Partial<Pick<MessageOf<'inspect'>, 'after' | 'owners' | 'partitions'>>
+
+/**
+ * The reply of a member, or `undefined` if it does not serve the request. Throws `ERR_ABORTED` and
+ * `ERR_FORBIDDEN`.
+ */
+export async function inspect(
+  parts: Run,
+  to: PeerId,
+  question: Question,
+  signal: AbortSignal
+): Promise<MessageOf<'inspected'> | undefined> {
+  const { driver, ringPeer } = parts
+  // The members would drop the request without a reply.
+  if (ringPeer.gate.isClient)
+    throw new StoreError(
+      'ERR_FORBIDDEN',
+      'top and repair need a ticket with the role operator or replica.'
+    )
+  const request = (id: number): MessageOf<'inspect'> => ({
+    type: 'inspect',
+    id,
+    after: new Uint8Array(),
+    owners: [],
+    partitions: [],
+    ...question
+  })
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    // The outer limit is for a peer that stops meanwhile: it takes no further step.
+    const reply = await unlessAborted<MessageOf<'inspected'> | string>(
+      parts,
+      4 * workMs,
+      signal,
+      done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
+    )
+    if (typeof reply === 'object' && reply.status === 'ok') return reply
+    if (reply === undefined || reply === 'silent') break
+    await pause(parts, signal)
+  }
+  return undefined
+}
+
+export async function pause(parts: Run, signal: AbortSignal): Promise<void> {
+  await unlessAborted(parts, pauseMs, signal, () => undefined)
+}
+
+async function unlessAborted<Result>(
+  { clock }: Run,
+  ms: number,
+  signal: AbortSignal,
+  start: (done: (result: Result) => void) => void
+): Promise<Result | undefined> {
+  if (signal.aborted) throw aborted(undefined, signal)
+  const over = new AbortController()
+  try {
+    return await within<Result>(clock, ms, (done, failed) => {
+      signal.addEventListener('abort', () => failed(aborted(undefined, signal)), {
+        signal: over.signal
+      })
+      start(done)
+    })
+  } finally {
+    over.abort()
+  }
+}

@@ -1,0 +1,95 @@
+/** `inspectPeer`. Only `dynamesh/inspect` imports this file, so it is in no other bundle. */
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
+import { openContext } from '../../../dynamo/core/versions/context-token.ts'
+import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { spawn } from '../../../dynamo/protocol/machine/task.ts'
+import { fetchOf, type MessageOf } from '../../../dynamo/protocol/wire/messages.ts'
+import { contextInput, keyBytes } from '../../support/key-input.ts'
+import type { Live } from '../../support/live.ts'
+import type { ContextInput, KeyInput } from '../../api/keys.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import { runOf } from '../service/direct-link.ts'
+import { InspectorRoom } from './inspector-room.ts'
+
+/** What one member has of a key. */
+export interface ReplicaInfo {
+  readonly peerId: string
+  /** False for a fallback. */
+  readonly isOwner: boolean
+  readonly hasAnswered: boolean
+  /** `undefined` if it has no copy, or has not answered. A large value has only its `length`. */
+  readonly record: StoredRecord | undefined
+  /** The owners for which it keeps a hint. Only a member that runs an inspector reports them. */
+  readonly hintsFor: readonly string[]
+}
+
+export interface InspectOptions {
+  /** The JSON of `coordinators` from an earlier run. Any other text is ignored. @default none */
+  readonly saved?: string | null | undefined
+}
+
+export interface PeerInspector {
+  /**
+   * Asks each member of the key's preference list for its copy, 32 members at most. Nothing is
+   * merged or repaired. Other members report their hints a moment after the first call for a key.
+   */
+  replicas(key: KeyInput): Promise<readonly ReplicaInfo[]>
+  /** The vector clock in a context. Throws `ERR_CONTEXT_*` as a put does. */
+  clock(key: KeyInput, context: ContextInput): CausalContext
+  /** The peer id behind each `replicaOf(actor)` in a clock, for members that run an inspector. */
+  readonly coordinators: Live<Readonly<Record<string, string>>>
+  /** Ends the reports to other inspectors. They also end when the peer stops. */
+  stop(): void
+}
+
+const askedMax = 32
+const replyMs = 2000
+
+/** Throws `ERR_USAGE` for a peer that tabs share: start it with `tabs: 'each'`. */
+export function inspectPeer(peer: Peer, { saved }: InspectOptions = {}): PeerInspector {
+  const room = new InspectorRoom(peer, saved ?? '')
+  const replicas = async (given: KeyInput): Promise<readonly ReplicaInfo[]> => {
+    const key = keyBytes(given)
+    const { owners, preferenceList } = peer.place(given)
+    room.ask(key)
+    return Promise.all(
+      preferenceList.slice(0, askedMax).map(async peerId => {
+        const reply = await fetchCopy(runOf(peer), peerId as PeerId, key)
+        return {
+          peerId,
+          isOwner: owners.includes(peerId),
+          hasAnswered: reply !== undefined,
+          record: reply?.record,
+          // A hint stands for a copy, and a report may be older than the reply.
+          hintsFor: reply?.record === undefined ? [] : room.hintsOf(peerId, key, owners)
+        }
+      })
+    )
+  }
+  return {
+    replicas,
+    clock: (key, context) =>
+      openContext(runOf(peer).seal, keyBytes(key), contextInput(context)).context,
+    coordinators: room.coordinators,
+    stop: () => room.stop()
+  }
+}
+
+/** Sends the message of an ordinary read to one member. */
+async function fetchCopy(
+  { clock, driver, ringPeer }: Run,
+  from: PeerId,
+  key: Uint8Array
+): Promise<MessageOf<'fetched'> | undefined> {
+  if (!ringPeer.isReachable(from)) return undefined
+  const request = (id: number): MessageOf<'fetch'> => fetchOf(id, key)
+  // The outer limit is for a peer that stops meanwhile: it takes no further step.
+  const reply = await within<MessageOf<'fetched'> | string>(clock, 2 * replyMs, done =>
+    driver.step(() => spawn(ringPeer.rpc.call(from, request, 'fetched', replyMs), done))
+  )
+  const isCopy = typeof reply === 'object' && ['ok', 'not-owner'].includes(reply.status)
+  return isCopy ? reply : undefined
+}

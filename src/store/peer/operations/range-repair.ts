@@ -1,0 +1,138 @@
+/**
+ * Anti-entropy on demand: each durable owner of some partitions compares them with each other
+ * owner, and sends what that one lacks.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { inspect, pause } from './inspect.ts'
+import { runOf } from '../service/direct-link.ts'
+
+const batchPartitions = 32
+/**
+ * Two owners are given up after so many replies in a row without progress, or so many in all for
+ * one batch.
+ */
+const repliesMax = { stalled: 12, all: 10_000 } as const
+
+/** Partition numbers, both included. */
+export interface PartitionRange {
+  readonly first: number
+  readonly last: number
+}
+
+export interface RepairProgress {
+  readonly partitions: number
+  /** Partitions that were worked through, the incomplete ones included. */
+  readonly compared: number
+  /** Copies that were sent because an owner lacked them or held another version. */
+  readonly copies: number
+  /** Partitions whose durable owners could not all be compared and brought up to date. */
+  readonly incomplete: number
+  /** Owners that did not answer or did not store their copies, tabs included. */
+  readonly unfinished: readonly string[]
+}
+
+/**
+ * Yields the progress; the last item is the result. Throws `ERR_OPTIONS` for a range outside the
+ * ring, and `ERR_ABORTED`.
+ */
+export async function* repairRange(
+  peer: Peer,
+  { first, last }: PartitionRange,
+  signal: AbortSignal
+): AsyncIterable<RepairProgress> {
+  const parts = runOf(peer)
+  const { partitions } = parts.ringPeer.ring()
+  if (
+    !Number.isInteger(first) ||
+    !Number.isInteger(last) ||
+    first < 0 ||
+    last < first ||
+    last >= partitions
+  )
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `The ring has the partitions 0..${partitions - 1}, and ${first}..${last} is no range of them.`
+    )
+  const repair = new RangeRepair(parts, last - first + 1, signal)
+  yield repair.progress()
+  for (let from = first; from <= last; from += batchPartitions)
+    yield* repair.batch(
+      Array.from({ length: Math.min(batchPartitions, last - from + 1) }, (_, index) => from + index)
+    )
+}
+
+class RangeRepair {
+  readonly #parts: Run
+  readonly #signal: AbortSignal
+  readonly #counts: Record<'partitions' | 'compared' | 'copies' | 'incomplete', number>
+  /** They are not tried again, so each costs one wait. */
+  readonly #unfinished = new Set<PeerId>()
+
+  constructor(parts: Run, partitions: number, signal: AbortSignal) {
+    this.#parts = parts
+    this.#signal = signal
+    this.#counts = { partitions, compared: 0, copies: 0, incomplete: 0 }
+  }
+
+  progress(): RepairProgress {
+    return { ...this.#counts, unfinished: [...this.#unfinished] }
+  }
+
+  async *batch(partitions: readonly number[]): AsyncIterable<RepairProgress> {
+    const { ringPeer } = this.#parts
+    const ring = ringPeer.ring()
+    const givers = (partition: number): readonly PeerId[] =>
+      ring.owners(partition).filter(owner => ringPeer.isDurable(owner))
+    const owners = new Set(partitions.flatMap(partition => ring.owners(partition)))
+    for (const owner of owners)
+      if (ringPeer.opinion(owner) === 'suspect') this.#unfinished.add(owner)
+    for (const giver of new Set(partitions.flatMap(givers)))
+      for (const taker of owners) {
+        const shared = partitions.filter(
+          each => taker !== giver && ring.isOwner(giver, each) && ring.isOwner(taker, each)
+        )
+        yield* this.#pair(giver, taker, shared)
+      }
+    this.#counts.compared += partitions.length
+    this.#counts.incomplete += partitions
+      .map(givers)
+      .filter(all => all.length === 0 || all.some(each => this.#unfinished.has(each))).length
+    yield this.progress()
+  }
+
+  async *#pair(
+    giver: PeerId,
+    taker: PeerId,
+    shared: readonly number[]
+  ): AsyncIterable<RepairProgress> {
+    let [partitions, hints, stalled] = [shared, 0, 0]
+    for (
+      let replies = 0;
+      partitions.length > 0 && !this.#unfinished.has(giver) && !this.#unfinished.has(taker);
+      replies++
+    ) {
+      if (stalled >= repliesMax.stalled || replies >= repliesMax.all)
+        return void this.#unfinished.add(taker)
+      if (stalled > 0) await pause(this.#parts, this.#signal)
+      const reply = await inspect(
+        this.#parts,
+        giver,
+        { task: 'repair', owners: [taker], partitions },
+        this.#signal
+      )
+      if (reply === undefined) return void this.#unfinished.add(giver)
+      const later = partitions.filter(partition => reply.later.includes(partition))
+      stalled =
+        reply.copies > 0 || reply.hints < hints || later.length < partitions.length
+          ? 0
+          : stalled + 1
+      partitions = later
+      hints = reply.hints
+      this.#counts.copies += reply.copies
+      if (reply.copies > 0) yield this.progress()
+    }
+  }
+}

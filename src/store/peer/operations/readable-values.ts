@@ -1,0 +1,124 @@
+/**
+ * Turns stored bytes into something that a person can read, for tools that do not know an
+ * application's collections.
+ *
+ * The state of a data type describes itself (`dot-store.ts`), so it can be merged and read without
+ * its type. What only the type knows is missing: the fallback of a register, and a counter, set or
+ * map that holds nothing. An `upgrade` does not run.
+ */
+import type { DataType, DotNode } from '../../api/data-types.ts'
+import type { Json } from '../../api/json.ts'
+import { counter, map, record, register, set } from '../../crdt/data-types.ts'
+import { decodeStore } from '../../crdt/dot-store.ts'
+import { mergeStores } from '../../crdt/merge.ts'
+import { json } from '../collections/json-codec.ts'
+import { textOf } from '../../support/text.ts'
+
+/** What some stored bytes are, as far as the bytes themselves tell. */
+export type ReadableValue =
+  /** An entry of a collection with a data type, or JSON text, as the codec `json()` writes it. */
+  | { readonly kind: 'entry' | 'json'; readonly value: Json }
+  /** Any other UTF-8 text. */
+  | { readonly kind: 'text'; readonly value: string }
+  /** A value of an `encrypted` collection. */
+  | { readonly kind: 'encrypted'; readonly keyId: string; readonly value: Uint8Array }
+  | { readonly kind: 'bytes'; readonly value: Uint8Array }
+
+/**
+ * Says what the `values` of a key hold, without knowing a collection's type. Use it in tools that
+ * show any key. The siblings of a data type are merged into one `entry`, which comes first; other
+ * values stay one each. A counter, set or map that holds nothing is left out of an entry, or is
+ * `null`. A delete, which a refused write has as `undefined`, is left out too. It never throws.
+ *
+ * @example for (const { kind, value } of readableValues((await peer.get(['items', 'milk'])).values)) console.log(kind, value)
+ */
+export function readableValues(
+  given: readonly (Uint8Array | undefined)[]
+): readonly ReadableValue[] {
+  const values = given.filter(bytes => bytes !== undefined)
+  const each = values.map(bytes => entryOf([bytes]) ?? plainValue(bytes))
+  const entries = values.filter((_bytes, index) => each[index]?.kind === 'entry')
+  const merged = entries.length > 1 ? entryOf(entries) : undefined
+  return merged === undefined ? each : [merged, ...each.filter(({ kind }) => kind !== 'entry')]
+}
+
+function entryOf(values: readonly Uint8Array[]): ReadableValue | undefined {
+  return attempt(() => ({
+    kind: 'entry',
+    value: checked(valueIn(mergeStores(values.map(decodeStore)).root))
+  }))
+}
+
+function plainValue(bytes: Uint8Array): ReadableValue {
+  const text = textOf(bytes)
+  if (text !== undefined)
+    return (
+      attempt(() => ({ kind: 'json', value: checked(JSON.parse(text, exactly) as Json) })) ?? {
+        kind: 'text',
+        value: text
+      }
+    )
+  const keyId = keyIdOf(bytes)
+  return keyId === undefined
+    ? { kind: 'bytes', value: bytes }
+    : { kind: 'encrypted', keyId, value: bytes }
+}
+
+/**
+ * The first character of a node's children names its type. A field whose type has changed has two
+ * kinds, and the richer one is shown.
+ */
+function valueIn(node: DotNode): Json {
+  const names = [...node.children.keys()]
+  const has = (kind: string): boolean => names.some(name => name.startsWith(kind))
+  const anyType: DataType<Json> = { needsDots: false, read: valueIn, write: unchanged => unchanged }
+  if (has('.'))
+    return record(
+      Object.fromEntries(
+        names.filter(name => name.startsWith('.')).map(name => [name.slice(1), anyType])
+      )
+    ).read(node)
+  if (has('/')) return map(anyType).read(node)
+  if (has('+')) return set<string | number>().read(node)
+  return has('#') ? counter().read(node) : register<Json>(null).read(node)
+}
+
+/**
+ * Throws for a value that could not be shown as JSON again: one that is nested too deeply, or has a
+ * number that is too large.
+ */
+function checked(value: Json): Json {
+  json().encode(value)
+  return value
+}
+
+/**
+ * Other languages write integers that JavaScript would round. Their text is shown, so that no digit
+ * is wrong.
+ */
+function exactly(_name: string, value: unknown): unknown {
+  if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    throw new RangeError('The number may have been rounded.')
+  return value
+}
+
+/**
+ * The head of a sealed value is the version 1, the length of the key id, and the id. A nonce and a
+ * tag of 40 bytes follow at least.
+ */
+function keyIdOf(bytes: Uint8Array): string | undefined {
+  const end = 2 + (bytes[1] ?? 0)
+  const keyId = textOf(bytes.subarray(2, end)) ?? ''
+  return bytes[0] === 1 && bytes.length >= end + 40 && /^[\w.-]{1,32}$/.test(keyId)
+    ? keyId
+    : undefined
+}
+
+function attempt(read: () => ReadableValue): ReadableValue | undefined {
+  try {
+    return read()
+  } catch {
+    // The bytes are of another kind.
+    return undefined
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The lists and the keys of one part that a cluster has, a page at a time. No peer knows them all,
+ * so it asks the durable members, among which every partition has an owner. The cost grows with the
+ * number of lists, and not with their length.
+ */
+import { compareBytes, concatBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { topKeysMax } from '../../../dynamo/core/limits.ts'
+import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { endOfName } from '../../../dynamo/protocol/inspection/names.ts'
+import type { MessageOf } from '../../../dynamo/protocol/wire/messages.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { runOf } from '../service/direct-link.ts'
+import { inspect } from './inspect.ts'
+
+/** Members that are asked at the same time. */
+const askedMax = 16
+/** Keys of one part come first in a storage, and the lists begin after this key. */
+const beforeLists = Uint8Array.of(0xff)
+
+export type NameKind = 'lists' | 'keys'
+
+export interface StoredNames {
+  /**
+   * Keys are in byte order. Lists are ordered by the length of their names, and then by their
+   * bytes.
+   */
+  readonly names: readonly Uint8Array[]
+  /**
+   * The `after` of the next page, or `undefined` at the end. A page of nothing but deleted keys is
+   * empty, and has a next one.
+   */
+  readonly next: Uint8Array | undefined
+  /** False if some partition has no owner that answered, so that names may be missing. */
+  readonly isWhole: boolean
+}
+
+export async function storedNames(
+  peer: Peer,
+  kind: NameKind,
+  after: Uint8Array | undefined,
+  signal: AbortSignal
+): Promise<StoredNames> {
+  const run = runOf(peer)
+  const { serving } = run.ringPeer.rings()
+  const replies = await askOwners(
+    run,
+    after ?? (kind === 'lists' ? beforeLists : new Uint8Array()),
+    signal
+  )
+  const found = [...replies.values()].flatMap(({ keys }) => keys.map(({ key }) => endOfName(key)))
+  const ends = [...new Map(found.map(end => [toMapKey(end), end])).values()].sort(compareBytes)
+  // Each member has read up to a key of its own. Only up to the lowest of them is nothing missing.
+  const stops = [
+    ...[...replies.values()].map(({ last }) => last),
+    ...ends.slice(topKeysMax - 1, topKeysMax)
+  ]
+  const [next] = stops.filter(stop => stop.length > 0).sort(compareBytes)
+  const known = ends.filter(end => next === undefined || compareBytes(end, next) <= 0)
+  const hasEnded = kind === 'keys' && next !== undefined && compareBytes(next, beforeLists) > 0
+  return {
+    names:
+      kind === 'lists'
+        ? known.flatMap(end => partsOf(end)?.slice(0, 1) ?? [])
+        : known.filter(end => partsOf(end) === undefined),
+    next: hasEnded ? undefined : next,
+    isWhole:
+      new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member))).size ===
+      serving.partitions
+  }
+}
+
+/**
+ * The lists, or the keys of one part, that a grant for `prefix` covers. Lists lie in the order of
+ * their lengths, so it seeks the prefix once for each length that the cluster has. `rest` says what
+ * may follow the prefix, if that is more than with a grant.
+ *
+ * @throws `ERR_READ_QUORUM` if some names may be missing
+ */
+export async function* namesUnder(
+  peer: Peer,
+  kind: NameKind,
+  prefix: Uint8Array,
+  signal: AbortSignal,
+  rest = /^([:/]|$)/
+): AsyncGenerator<Uint8Array> {
+  const start = toMapKey(prefix)
+  const seek = (length: number): Uint8Array =>
+    concatBytes(listPrefix(new Uint8Array(length)).subarray(0, -length), prefix)
+  // A key of one part may be the prefix itself, so that scan begins just before it.
+  const before = concatBytes(prefix.subarray(0, -1), Uint8Array.of((prefix.at(-1) ?? 1) - 1, 0xff))
+  for (let after = kind === 'lists' ? seek(prefix.length) : before; ;) {
+    const { names, next, isWhole } = await storedNames(peer, kind, after, signal)
+    if (!isWhole)
+      throw new StoreError('ERR_READ_QUORUM', 'Some lists have no server that answers. Try again.')
+    for (const name of names) {
+      const text = toMapKey(name)
+      if (text.startsWith(start) && rest.test(text.slice(start.length))) yield name
+    }
+    if (next === undefined) return
+    const reached = partsOf(next)?.[0] ?? next
+    const isPast = compareBytes(reached.subarray(0, prefix.length), prefix) > 0
+    if (kind === 'keys' && isPast) return
+    const sought = kind === 'keys' ? next : seek(reached.length + Number(isPast))
+    after = compareBytes(sought, next) > 0 ? sought : next
+  }
+}
+
+async function askOwners(
+  run: Run,
+  after: Uint8Array,
+  signal: AbortSignal
+): Promise<ReadonlyMap<PeerId, MessageOf<'inspected'>>> {
+  const { ringPeer } = run
+  const replies = new Map<PeerId, MessageOf<'inspected'>>()
+  const ask = async (member: PeerId): Promise<void> => {
+    const reply = await inspect(run, member, { task: 'names', after }, signal)
+    if (reply !== undefined) replies.set(member, reply)
+  }
+  const members = ringPeer.rings().serving.members.map(({ peerId }) => peerId)
+  const waiting = members.filter(member => ringPeer.isDurable(member)).values()
+  await Promise.all(
+    Array.from({ length: askedMax }, async () => {
+      for (const member of waiting) await ask(member)
+    })
+  )
+  return replies
+}

@@ -1,0 +1,28 @@
+/** Bounds the open connections of each user, so that a few accounts cannot take all of a server's. */
+import type { TicketTerms } from '../../../dynamo/core/members/ticket.ts'
+import { answersList, partsOfSender } from '../../support/action-keys.ts'
+import { textOf } from '../../support/text.ts'
+import type { Peer } from '../../api/peer.ts'
+import { isDirect, runOf } from '../service/direct-link.ts'
+
+/** Each admission asks about all connected clients, and a ticket may have a thousand grants. */
+const users = new WeakMap<TicketTerms, string | undefined>()
+
+/** A ticket does not say which session handler has signed it, so the highest bound counts. */
+export function limitUserConnections(peer: Peer, connectionsMax: number): void {
+  if (!isDirect(peer)) return
+  const { userLimit } = runOf(peer).options
+  userLimit.userOf = userOf
+  userLimit.connectionsMax = Math.max(connectionsMax, userLimit.connectionsMax ?? 0)
+}
+
+function userOf(terms: TicketTerms): string | undefined {
+  if (!users.has(terms)) {
+    // The grant for the answers to a user's actions has her name.
+    const answers = answersList('')
+    const prefixes = terms.grants.map(({ prefix }) => textOf(prefix) ?? '')
+    const sender = prefixes.findLast(prefix => prefix.startsWith(answers))?.slice(answers.length)
+    users.set(terms, partsOfSender(sender ?? '')?.user)
+  }
+  return users.get(terms)
+}

@@ -1,0 +1,57 @@
+/** The feed of a list as callers get it: items with sealed contexts, and cursors as text. */
+import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { withoutOverdue } from '../../../dynamo/core/versions/overdue.ts'
+import type { ListChanges } from '../../api/changes.ts'
+import type { RangeEntry } from '../../api/requests.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { FeedItem } from '../../sync/feed/feed-page.ts'
+import { followList, type FollowingPeer } from '../../sync/feed/list-feed.ts'
+import type { CheckedChanges } from '../../engine/input/call-input.ts'
+import { withLargeTexts } from '../../sync/requests/read-results.ts'
+import { withSmallTexts } from '../../sync/requests/sealed-results.ts'
+import { mapped } from '../../engine/runtime/iterators.ts'
+import { textOf } from '../../support/text.ts'
+
+/** Names the form of a cursor, and keeps its text from being empty. */
+const cursorMark = 'c1.'
+
+export function listChanges(
+  peer: FollowingPeer,
+  { list, cursor }: CheckedChanges,
+  signal: AbortSignal | undefined
+): AsyncIterable<ListChanges> {
+  const bytes =
+    cursor?.startsWith(cursorMark) === true
+      ? fromBase64Url(cursor.slice(cursorMark.length))
+      : undefined
+  return mapped(
+    followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }),
+    page => ({
+      // The feed's generator keeps its last page until the next, so the items are taken out of it.
+      changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
+      cursor: cursorMark + toBase64Url(page.cursor),
+      reset: page.reset,
+      isCurrent: page.isCurrent
+    })
+  )
+}
+
+function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
+  const item = partsOf(key)?.[1] ?? key
+  const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
+  const result = withSmallTexts(run, key, { record: shown, from: 'owners' })
+  const { values, texts, siblings } = result
+  return withLargeTexts({
+    key: key.slice(),
+    item: item.slice(),
+    itemText: textOf(item),
+    values,
+    texts,
+    siblings,
+    // Sealing takes longer than all the rest, and most readers of a feed never write.
+    get context() {
+      return result.context
+    }
+  })
+}

@@ -1,0 +1,94 @@
+/**
+ * Deletes all items of lists. Each delete has the context of its read, so a write that the read did
+ * not see stays.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { ClearResult } from '../../api/clearing.ts'
+import type { RangeResult } from '../../api/requests.ts'
+import { checkRequestOptions, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import { textOf } from '../../support/text.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+/** Items that are read, and then deleted together. */
+const pageItems = 256
+
+export async function clearLists(
+  peer: Lifecycle,
+  lists: readonly Uint8Array[],
+  { call, ...request }: CheckedRequestOptions
+): Promise<ClearResult> {
+  const { taken } = peer.outbox
+  if (call?.isRepeated === true) {
+    await taken.load()
+    if (taken.own(call) !== undefined) throw interrupted()
+  }
+  const reading = checkRequestOptions(peer.run.options, 'range', {
+    timeoutMs: request.timeoutMs,
+    signal: request.signal
+  })
+  const read = (
+    list: Uint8Array,
+    from: Uint8Array | undefined,
+    limit: number
+  ): Promise<RangeResult> =>
+    peer.requests.range({ list, from, to: undefined, limit, reverse: false }, reading)
+  const ended = peer.sync.clearing(lists)
+  let [deleted, isKept] = [0, false]
+  let list = lists[0] as Uint8Array
+  try {
+    // A list that cannot be cleared or read stops the call before anything is deleted.
+    for (list of lists) peer.run.tickets?.mustGrantClearing(list)
+    if (lists.length > 1) for (list of lists) await read(list, undefined, 1)
+    for (list of lists) {
+      let next: Uint8Array | undefined
+      do {
+        const page = await read(list, next, pageItems)
+        peer.run.calls.advanced()
+        // A clear takes many commits, so its mark can only say that it has begun.
+        if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
+        const deletes = page.entries.map(async ({ key, context }) => {
+          if ((await peer.requests.delete(key, context, request)).existed) deleted++
+        })
+        // All deletes of the page end before an error is thrown, so that nothing goes on behind the
+        // caller's back.
+        await Promise.allSettled(deletes)
+        await Promise.all(deletes)
+        isKept ||= page.from === 'kept'
+        next = page.next
+      } while (next !== undefined)
+    }
+  } catch (cause) {
+    const error = isStoreError(cause) ? stoppedAt(textOf(list), deleted, cause) : cause
+    peer.sync.failed({ list }, error)
+    throw error
+  } finally {
+    ended()
+  }
+  return { deleted, from: isKept ? 'kept' : 'owners' }
+}
+
+function interrupted(): StoreError {
+  return new StoreError(
+    'ERR_ABORTED',
+    'The clear had begun when this tab lost touch with the tab that ran the peer. It is not ' +
+      'repeated, since that would delete what was added meanwhile. Clear again if items are left.',
+    { outcome: 'indeterminate' }
+  )
+}
+
+function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {
+  const { code, message, outcome, details } = cause
+  const why =
+    code === 'ERR_NOT_KNOWN_YET'
+      ? 'This device has never read that list. Try again when it is online.'
+      : message
+  return new StoreError(
+    code,
+    `The list in details.list was not cleared, after ${deleted} deletes. ${why}`,
+    {
+      cause,
+      outcome: deleted > 0 ? 'indeterminate' : outcome,
+      details: { ...details, list, deleted }
+    }
+  )
+}

@@ -1,0 +1,183 @@
+/**
+ * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the
+ * database, the next connected tab hands them off. It runs a second peer on that database, which
+ * owns nothing and stops once the owners have all writes.
+ *
+ * A sign-out must leave none of these databases behind, so `forget` runs the peers of all closed
+ * tabs, and forgets them with its own.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { PeerOptions } from '../../api/options.ts'
+import type { LeftBehind } from '../../sync/device/forget.ts'
+import { someRows } from '../../engine/disk/storage-state.ts'
+import { refusalReasons, type RefusalReason } from '../../sync/outbox/entry-state.ts'
+import { hasUnsentEntries } from '../../sync/outbox/stored-overlay.ts'
+import type { OtherTabs } from '../../engine/runtime/platform.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+/** Polling interval for a connection and for the end of the handoff. */
+const lookEveryMs = 500
+/** Timeout for handing off one tab's writes. The rest waits for the next tab that opens. */
+const timeoutMs = 60_000
+/**
+ * A tab that has just been closed holds its lock a little longer. A sign-out must not take it for
+ * an open one.
+ */
+const closingMs = 1000
+
+/** Starts a peer with this tab's options, but for these. */
+type Start = (
+  more: Pick<PeerOptions, 'storage' | 'storageBytesMax' | 'weight'>
+) => Promise<Lifecycle>
+
+export class ClosedTabs {
+  readonly #tabs: OtherTabs
+  readonly #start: Start
+  /** Aborting it ends the sending in the background. */
+  #sending = new AbortController()
+  /** The sending may have a storage open until this resolves. */
+  #handoff: Promise<void> | undefined
+
+  constructor(tabs: OtherTabs, start: Start) {
+    this.#tabs = tabs
+    this.#start = start
+  }
+
+  /**
+   * Sends the pending writes of closed tabs in the background, once `peer` is connected and until
+   * it stops.
+   */
+  send(peer: Lifecycle): void {
+    this.#sending = new AbortController()
+    const { signal } = this.#sending
+    // Where it fails, the next tab tries again.
+    this.#send(peer, () => !peer.isStopped && !signal.aborted).catch(() => undefined)
+  }
+
+  /** Runs each closed tab's peer while `use` lasts, as if the tab had been opened again. */
+  async reopened<Result>(
+    peer: Lifecycle,
+    use: (left: LeftBehind) => Promise<Result>
+  ): Promise<Result> {
+    this.#sending.abort()
+    await this.#handoff
+    const started: Lifecycle[] = []
+    const storages: Storage[] = []
+    let inDoubt = 0
+    const reopen = async (storage: Storage): Promise<void> => {
+      try {
+        started.push(await this.#startBeside(peer, { storage }))
+      } catch (error) {
+        if (isInUse(error)) return
+        // Its ticket or its cluster may be another one, or the disk may be full. It must be deleted
+        // all the same.
+        await storage.open()
+        storages.push(storage)
+        if (await isOwing(storage, refusalReasons)) inDoubt += 1
+      }
+    }
+    const failed = (error: unknown): void => void (inDoubt += isInUse(error) ? 0 : 1)
+    try {
+      await Promise.all(
+        (await this.#storagesBeside(peer, closingMs)).map(storage => reopen(storage).catch(failed))
+      )
+      return await use({ peers: started.map(each => each.forgetting()), storages, inDoubt })
+    } finally {
+      await Promise.allSettled([
+        ...started.map(each => each.stop()),
+        ...storages.map(storage => storage.close())
+      ])
+      if (!peer.isStopped) this.send(peer)
+    }
+  }
+
+  async #send(peer: Lifecycle, mayGoOn: () => boolean): Promise<void> {
+    if ((await this.#storagesBeside(peer)).length === 0) return
+    while (mayGoOn() && peer.run.network.connections().length === 0)
+      await pause(this.#tabs.clock, lookEveryMs)
+    for (const storage of await this.#storagesBeside(peer)) {
+      if (!mayGoOn()) return
+      // The storage may be in use or unreadable. The next tab that opens it sends its writes.
+      this.#handoff = this.#handOff(peer, storage, mayGoOn).catch(() => undefined)
+      await this.#handoff
+    }
+  }
+
+  async #handOff(peer: Lifecycle, storage: Storage, mayGoOn: () => boolean): Promise<void> {
+    await storage.open()
+    try {
+      // A write that was refused for want of a grant goes if the next ticket has one.
+      if (!(await isOwing(storage, ['forbidden']))) return
+    } finally {
+      await storage.close()
+    }
+    await sendAll(
+      await this.#startBeside(peer, { storage, weight: 0 }),
+      storage,
+      mayGoOn,
+      this.#tabs.clock
+    )
+  }
+
+  async #storagesBeside({ run }: Lifecycle, lockWaitMs = 0): Promise<readonly Storage[]> {
+    return (await this.#tabs.storages(lockWaitMs)).filter(
+      storage => storage.status().location !== run.storage.status().location
+    )
+  }
+
+  /** The further peer reaches the cluster as this tab's own does. */
+  async #startBeside(
+    peer: Lifecycle,
+    more: Pick<PeerOptions, 'storage' | 'weight'>
+  ): Promise<Lifecycle> {
+    // The storage has its limit already.
+    const other = await this.#start({ ...more, storageBytesMax: undefined })
+    const { added } = peer.run.connectivity
+    if (added.length > 0) other.run.connectivity.join(added)
+    if (peer.status().networkCut) other.cutNetwork(true)
+    return other
+  }
+}
+
+function isInUse(error: unknown): boolean {
+  return isStoreError(error) && error.code === 'ERR_STORE_LOCKED'
+}
+
+/**
+ * True if the storage has writes to hand off: entries of its outbox, hints, or writes made before
+ * the tab met any peer.
+ */
+async function isOwing(storage: Storage, refused: readonly RefusalReason[]): Promise<boolean> {
+  if ((await hasUnsentEntries(storage, refused)) || (await someRows(storage, prefixes.hint)) > 0)
+    return true
+  return (
+    (await someRows(storage, prefixes.row)) > 0 && (await someRows(storage, prefixes.member)) < 2
+  )
+}
+
+/**
+ * A peer that owns nothing holds a copy until the owners have it. Check the disk, because a busy
+ * peer counts its keys only later.
+ */
+async function sendAll(
+  peer: Lifecycle,
+  storage: Storage,
+  mayGoOn: () => boolean,
+  clock: Clock
+): Promise<void> {
+  const untilMs = clock.monotonicMs() + timeoutMs
+  const hasWrites = async (): Promise<boolean> =>
+    (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
+  try {
+    // The peer may just be taking refused entries up again.
+    await pause(clock, lookEveryMs)
+    while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites()))
+      await pause(clock, lookEveryMs)
+  } finally {
+    await peer.stop()
+  }
+}

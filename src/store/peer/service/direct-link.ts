@@ -1,0 +1,153 @@
+/**
+ * The link to a peer that runs in this thread. A call is a call of the service's function: nothing
+ * is copied, queued or repeated.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Ring } from '../../../dynamo/core/ring/ring.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { MemberInfo } from '../../api/members.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { PeerStatus } from '../../api/status.ts'
+import type { RefusedWrite, SyncState } from '../../api/sync.ts'
+import type { PlanParts } from '../../engine/cluster/change-plan.ts'
+import { membersOf, metricsOf, plannerOf, ringOf } from '../../engine/cluster/status.ts'
+import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { CheckedScope } from '../../engine/input/call-input.ts'
+import type { CheckedPeerOptions } from '../../engine/input/options.ts'
+import { refusedWrites } from '../../sync/outbox/refused-writes.ts'
+import type { Live } from '../../support/live.ts'
+import type { Stopped } from '../../engine/runtime/stop-reason.ts'
+import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+import type { Lifecycle } from './lifecycle.ts'
+import type { Link } from './link.ts'
+import { serviceOf, type Service } from './service.ts'
+import type { GroupState } from '../../api/group.ts'
+import { groupOf } from './group.ts'
+
+const links = new WeakMap<Peer, DirectLink>()
+
+/** `undefined` for a peer that tabs share. */
+export const linkOf = (peer: Peer): Link | undefined => links.get(peer)
+
+/** The current run of a peer of this thread, for operators' tools. */
+export function runOf(peer: Peer): Run {
+  const link = links.get(peer)
+  if (link === undefined)
+    throw new StoreError(
+      'ERR_USAGE',
+      'This needs a peer that runs in this process, not one that tabs share.'
+    )
+  return link.run
+}
+
+/** False for a peer for which `runOf` throws. */
+export const isDirect = (peer: Peer): boolean => links.has(peer)
+
+export class DirectLink implements Link {
+  readonly clock: Clock
+  readonly random: Random
+  readonly events: PeerEventEmitter
+  readonly stopped: Stopped
+  readonly #peer: Lifecycle
+  readonly #service: Service
+  #refused: Live<readonly RefusedWrite[]> | undefined
+
+  constructor(peer: Lifecycle) {
+    this.clock = peer.run.clock
+    this.random = peer.run.random
+    this.events = peer.run.events
+    this.stopped = peer.stopReason.live
+    this.#peer = peer
+    this.#service = serviceOf(peer)
+  }
+
+  get run(): Run {
+    return this.#peer.run
+  }
+
+  get options(): CheckedPeerOptions {
+    return this.run.options
+  }
+
+  get peerId(): string {
+    return this.run.protocol.peerId
+  }
+
+  get clockLeadMs(): number {
+    return this.run.protocol.clockLeadMs
+  }
+
+  get hasRefused(): boolean {
+    return this.#peer.outbox.entries.at.refused.size > 0
+  }
+
+  get replicaId(): string {
+    return this.run.protocol.replicaId
+  }
+
+  attach(peer: Peer): void {
+    links.set(peer, this)
+    this.events.target = peer
+  }
+
+  mustRun(): void {
+    this.#peer.mustRun()
+  }
+
+  call<Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ): AnswerOf<Name> {
+    const serve = this.#service[name] as (
+      caller: CallerOf<Name>,
+      ...input: readonly unknown[]
+    ) => AnswerOf<Name>
+    return serve(caller, ...input)
+  }
+
+  listen(): void {
+    // The peer emits on `events` itself.
+  }
+
+  sync(scope: CheckedScope): Live<SyncState> {
+    return this.#peer.sync.live(scope)
+  }
+
+  refused(): Live<readonly RefusedWrite[]> {
+    return (this.#refused ??= refusedWrites({
+      follow: back => this.call('refused', { back }),
+      decide: (id, decision) => this.call('decideRefused', {}, id, decision)
+    }))
+  }
+
+  group(): GroupState {
+    return groupOf(this.#peer)
+  }
+
+  stop(): Promise<void> {
+    return this.#peer.stop()
+  }
+
+  status(): PeerStatus {
+    return this.#peer.status()
+  }
+
+  members(): readonly MemberInfo[] {
+    return membersOf(this.run)
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return metricsOf(this.run)
+  }
+
+  ring(): Ring {
+    return ringOf(this.run)
+  }
+
+  planner(): PlanParts {
+    return plannerOf(this.run)
+  }
+}

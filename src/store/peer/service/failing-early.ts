@@ -1,0 +1,35 @@
+/**
+ * A write can fail in the calling tab, before the running peer has heard of it. The sync state must
+ * still tell.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { CheckedScope } from '../../engine/input/call-input.ts'
+import { keyBytes, partBytes } from '../../support/key-input.ts'
+import type { Link } from './link.ts'
+
+/**
+ * Runs `prepare`, which checks a write of `key` or makes its value. The key may be the very input
+ * that is bad.
+ */
+export function preparing<Value>(link: Link, key: unknown, prepare: () => Value): Value {
+  try {
+    return prepare()
+  } catch (error) {
+    if (isStoreError(error)) link.call('writeFailed', {}, scopeOf(key))
+    throw error
+  }
+}
+
+/**
+ * A write with a bad key has still failed in its list, if that has a good name, and in the whole
+ * peer.
+ */
+function scopeOf(key: unknown): CheckedScope {
+  let scope: CheckedScope = {}
+  try {
+    if (Array.isArray(key)) scope = { list: partBytes(key[0]) }
+    return { key: keyBytes(key) }
+  } catch {
+    return scope
+  }
+}

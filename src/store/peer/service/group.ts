@@ -1,0 +1,43 @@
+/** The running peer's side of `peer.group()`. */
+import type { GroupState } from '../../api/group.ts'
+import { hasSharedAll } from '../../sync/local/unsent.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+/** As for the sync state, too many events bear on the group to follow each. */
+const checkEveryMs = 250
+
+export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
+  const { waiting, refused } = outbox.entries.at
+  const unsent = sync.underWay().length + waiting.size + refused.size
+  return {
+    isKnown: true,
+    online: run.protocol.onlineMembers,
+    isShared: unsent === 0 && hasSharedAll(run),
+    isReceiving: run.protocol.isCatchingUp
+  }
+}
+
+/** Tells the state now, and after each change. Returns a function that unsubscribes. */
+export function followGroup(peer: Lifecycle, tell: (state: GroupState) => void): () => void {
+  let isSaving = false
+  let told = ''
+  let cancelCheck: (() => void) | undefined
+  const check = (): void => {
+    cancelCheck?.()
+    if (peer.isStopped) return
+    cancelCheck = peer.run.clock.schedule(checkEveryMs, check)
+    const state = { ...groupOf(peer), ...(isSaving && { isShared: false }) }
+    if (JSON.stringify(state) === told) return
+    told = JSON.stringify(state)
+    tell(state)
+  }
+  // The sync state tells of a write before its call resolves, so no new edit passes for shared.
+  const unsubscribe = peer.sync.live({}).subscribe(state => {
+    isSaving = state === 'saving'
+    check()
+  })
+  return () => {
+    unsubscribe()
+    cancelCheck?.()
+  }
+}

@@ -1,0 +1,400 @@
+/**
+ * A peer from its start to its end: one run after the other, for as long as a lost storage can be
+ * reopened.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { TicketSources } from '../../engine/access/ticket-sources.ts'
+import type { PeerStatus } from '../../api/status.ts'
+import type { Outbox } from '../../sync/outbox/outbox.ts'
+import { SyncStates } from '../../sync/outbox/sync-state.ts'
+import { depart, heirsOf, type Departure } from '../../engine/cluster/departure.ts'
+import type { ForgetResult } from '../../api/device.ts'
+import { forgetDevice, type Forgetting, type LeftBehind } from '../../sync/device/forget.ts'
+import { Persistence } from '../../sync/device/persistence.ts'
+import type { AskParts } from '../../sync/device/tab-parts.ts'
+import type { Reads } from '../../sync/requests/reads.ts'
+import { Requests } from '../../sync/requests/requests.ts'
+import type { RememberedPeer } from '../../engine/disk/storage-state.ts'
+import {
+  forgottenError,
+  isForgotten,
+  stoppedError,
+  StopReason
+} from '../../engine/runtime/stop-reason.ts'
+import { reasonOf } from '../../support/text.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { KeptCopies } from '../../sync/local/kept-copies.ts'
+import type { LocalView } from '../../sync/local/local-view.ts'
+import type { Watchers } from '../../engine/driver/reporter.ts'
+import { whileAdvancing } from '../../engine/runtime/progress.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import { statusOf } from '../../engine/cluster/status.ts'
+import type { MemberCode } from './member-code.ts'
+import type { CheckedForgetting } from '../../engine/input/call-input.ts'
+
+/** How long requests in flight may make no progress when the peer stops or loses its storage. */
+const drainTimeoutMs = 2000
+/** Bounds of the exponential backoff for reopening a lost storage. */
+const [reopenMsMin, reopenMsMax] = [250, 10_000]
+
+/** A run that has just started, with what only its owner needs. */
+export interface Started {
+  readonly run: Run
+  readonly view: LocalView
+  readonly outbox: Outbox
+  readonly reads: Reads
+  readonly watchers: Watchers
+  /** A client does without it. */
+  readonly memberCode: MemberCode | undefined
+  /** Releases listeners and timers outside the driver. */
+  readonly release: () => void
+  readonly seed: Uint8Array
+  readonly startedEmpty: PeerStatus['startedEmpty']
+  /** True for a storage that knows of other members. */
+  readonly hasMetOthers: boolean
+  /** Resolves when all keys in storage are known; a large store is not waited for. */
+  readonly indexed: Promise<void>
+  /** Resolves when the storage becomes unusable and must be reopened. */
+  readonly storageGone: Promise<StoreError>
+  /** Resolves when an invariant is found broken, and the peer must stop. */
+  readonly broken: Promise<StoreError>
+}
+
+/** Lifecycle hooks supplied by the peer's creator. */
+interface Origin {
+  readonly ticketSources: TicketSources
+  /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
+  restart(remembered: RememberedPeer): Promise<Started>
+  /** Runs peers on the storages of closed tabs while `use` lasts. */
+  withClosedTabs(use: (left: LeftBehind) => Promise<ForgetResult>): Promise<ForgetResult>
+  /** The peer was stopped. */
+  ended(): void
+}
+
+export class Lifecycle {
+  readonly sync: SyncStates = new SyncStates(this)
+  readonly persistence = new Persistence(() => this.run)
+  readonly stopReason = new StopReason()
+  readonly tabsWithParts = new Set<AskParts>()
+  readonly #origin: Origin
+  #started: Started
+  #requests: Requests
+  #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
+  /** The restart after a storage loss; resolves to true if the peer is running. */
+  #returning: Promise<boolean> = Promise.resolve(true)
+  #endPause: () => void = () => undefined
+  #stopping: Promise<void> | undefined
+  #departure: Departure | undefined
+  #isCut = false
+  readonly #stopped = new AbortController()
+  #forgetting: Promise<ForgetResult> | undefined
+
+  constructor(started: Started, origin: Origin) {
+    this.#origin = origin
+    this.#started = started
+    this.#requests = this.#begin(started)
+  }
+
+  /** The current run; while the storage is lost, the last one. */
+  get run(): Run {
+    return this.#started.run
+  }
+
+  get requests(): Requests {
+    return this.#requests
+  }
+
+  get kept(): KeptCopies {
+    return this.view.kept
+  }
+
+  get view(): LocalView {
+    return this.#started.view
+  }
+
+  get outbox(): Outbox {
+    return this.#started.outbox
+  }
+
+  get reads(): Reads {
+    return this.#started.reads
+  }
+
+  get watchers(): Watchers {
+    return this.#started.watchers
+  }
+
+  get memberCode(): MemberCode | undefined {
+    return this.#started.memberCode
+  }
+
+  get ticketSources(): TicketSources {
+    return this.#origin.ticketSources
+  }
+
+  get isStopped(): boolean {
+    return this.#phase === 'stopped'
+  }
+
+  /** Aborts when the peer begins to stop. */
+  get stopped(): AbortSignal {
+    return this.#stopped.signal
+  }
+
+  /** @throws `ERR_CLOSED`, `ERR_STORE_EVICTED` */
+  mustRun(): void {
+    if (this.#phase === 'stopped') throw stoppedError()
+    if (this.#phase === 'storage-lost') throw storageLostError(this.run.storage.status().location)
+  }
+
+  /** Returns a check that throws once the current run has ended. */
+  thisRun(): () => void {
+    const { run } = this
+    this.mustRun()
+    return () => {
+      this.mustRun()
+      if (run !== this.run) throw storageLostError(run.storage.status().location)
+    }
+  }
+
+  status(): PeerStatus {
+    return statusOf(this.run, this.outbox.offlineKeys, {
+      phase: this.#phase,
+      startedEmpty: this.#started.startedEmpty,
+      networkCut: this.#isCut
+    })
+  }
+
+  /** A cut also holds for later runs. */
+  cutNetwork(isCut: boolean): void {
+    this.mustRun()
+    if (isCut === this.#isCut) return
+    this.#isCut = isCut
+    this.#tellCut()
+    this.run.events.emit('network:cut', { cut: isCut })
+  }
+
+  #tellCut(): void {
+    this.run.network.cut(this.#isCut)
+    this.run.connectivity.cut(this.#isCut)
+  }
+
+  async leave(signal: AbortSignal | undefined): Promise<void> {
+    this.mustRun()
+    if (signal?.aborted === true)
+      throw new StoreError('ERR_ABORTED', 'Leaving was given up before it began.', {
+        cause: signal.reason
+      })
+    const heirs = heirsOf(this.run)
+    // The application may write again just as the last write is acknowledged.
+    while (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
+    this.#departure ??= depart(this.run, heirs)
+    await this.#departure.left(signal)
+    await this.stop()
+  }
+
+  /** A peer that has left can send nothing more. */
+  async #deliver(signal: AbortSignal | undefined): Promise<void> {
+    await this.sync.sent([signal, this.stopped])
+    this.mustRun()
+    if (signal?.aborted === true)
+      throw new StoreError(
+        'ERR_ABORTED',
+        'Leaving was given up while unsent writes waited for a server.',
+        { cause: signal.reason }
+      )
+  }
+
+  /**
+   * Calls take turns: one that follows a failure or a mere check tries again, and one that follows
+   * the deletion gets its result.
+   */
+  forget(options: CheckedForgetting): Promise<ForgetResult> {
+    const forget = async (): Promise<ForgetResult> => {
+      const own = this.forgetting()
+      return this.#origin.withClosedTabs(left => forgetDevice(own, left, options))
+    }
+    const afterSuccess = async (result: ForgetResult): Promise<ForgetResult> =>
+      isForgotten(this.stopReason.live.snapshot()) ? result : forget()
+    this.#forgetting = this.#forgetting?.then(afterSuccess, forget) ?? forget()
+    return this.#forgetting
+  }
+
+  /** What `forget` needs of the current run. */
+  forgetting(): Forgetting {
+    return {
+      run: this.run,
+      outbox: this.outbox,
+      sync: this.sync,
+      tabsWithParts: this.tabsWithParts,
+      mustRun: this.thisRun(),
+      leave: () => (this.#departure ??= depart(this.run)).left(undefined),
+      end: erase => this.#endForGood(erase)
+    }
+  }
+
+  async #endForGood(erase: () => Promise<void>): Promise<void> {
+    const { events, storage } = this.run
+    this.#phase = 'storage-lost'
+    const erased = this.#end(
+      new StoreError('ERR_CLOSED', 'The request was ended by forget().'),
+      erase
+    )
+    this.#returning = erased.then(
+      () => false,
+      () => this.#reopen()
+    )
+    await this.#returning
+    await erased
+    // Before the event, because a listener may call `stop`, and the first reason stays.
+    const stopping = this.stop(forgottenError())
+    events.emit('storage:forgotten', { location: storage.status().location })
+    await stopping
+  }
+
+  stop(reason = stoppedError()): Promise<void> {
+    this.#stopping ??= this.#stop()
+    this.stopReason.set(reason)
+    return this.#stopping
+  }
+
+  #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
+    outbox.onNews = this.sync.news
+    outbox.actions.tabs = this.tabsWithParts
+    this.sync.news()
+    void storageGone.then(error => {
+      if (this.#phase === 'running') this.#returning = this.#return(error)
+    })
+    void broken.then(async error => {
+      // No call can be answered any more, so none gets the grace period of an ordinary stop.
+      const stopping = this.stop(error)
+      run.calls.close(error)
+      // Whoever calls `stop` hears of a failure to close.
+      await stopping.catch(() => undefined)
+    })
+    return new Requests({
+      run,
+      view,
+      outbox,
+      reads,
+      sync: this.sync,
+      wrote: this.persistence.wrote,
+      mustRun: () => this.mustRun()
+    })
+  }
+
+  /**
+   * Recovers from a lost storage. Nothing is served until it reopens. If it is empty then, the peer
+   * is the same member with a new replica, which the other owners refill.
+   */
+  async #return(error: StoreError): Promise<boolean> {
+    this.#phase = 'storage-lost'
+    const { events, options } = this.run
+    options.logger.warn('the storage is gone', { code: error.code, message: error.message })
+    events.emit('storage:lost', { code: error.code, message: error.message })
+    try {
+      await this.#end(error)
+    } catch (failure) {
+      // Failing to close a lost storage is harmless.
+      options.logger.warn('the storage could not be closed', { reason: reasonOf(failure) })
+    }
+    return this.#reopen()
+  }
+
+  async #reopen(): Promise<boolean> {
+    const { run, seed, outbox } = this.#started
+    const { events, options, clock, protocol } = run
+    for (
+      let waitMs = reopenMsMin;
+      this.#phase === 'storage-lost';
+      waitMs = Math.min(waitMs * 2, reopenMsMax)
+    ) {
+      try {
+        const started = await this.#origin.restart({ seed, view: protocol.members })
+        // A storage may be lost again while it is being refilled, and is not empty then.
+        this.#started = {
+          ...started,
+          startedEmpty: started.startedEmpty ?? this.#started.startedEmpty
+        }
+        this.#requests = this.#begin(this.#started)
+        // Writes that have gone with the storage are in no outbox now, and must not look as if they
+        // were on the server.
+        for (const { key } of outbox.entries.undelivered())
+          if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
+        this.persistence.reopened()
+        if (this.#isCut) this.#tellCut()
+        if (this.#phase === 'storage-lost') this.#phase = 'running'
+        events.emit('storage:reopened', { replicaId: this.run.protocol.replicaId })
+        return true
+      } catch (failure) {
+        options.logger.warn('the storage cannot be opened again yet', { reason: reasonOf(failure) })
+        await within(clock, waitMs, done => (this.#endPause = done))
+      }
+    }
+    return false
+  }
+
+  async #stop(): Promise<void> {
+    this.#phase = 'stopped'
+    this.#stopped.abort()
+    this.sync.stop()
+    this.#departure?.close()
+    for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
+    this.#endPause()
+    this.#started.outbox.isEnding = true
+    // Edits that still wait for the owners then are stored as offline edits, while there is time
+    // for that.
+    const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
+    try {
+      if (await this.#returning)
+        await this.#end(
+          new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.')
+        )
+    } finally {
+      cancel()
+    }
+    this.#origin.ended()
+  }
+
+  /** Ends the current run. Calls in flight get a grace period, then fail with `reason`. */
+  async #end(
+    reason: StoreError,
+    lastWrite = (): Promise<void> => this.#leaveMintingId()
+  ): Promise<void> {
+    this.#departure?.close()
+    this.#departure = undefined
+    const { run, view, outbox, release } = this.#started
+    const { calls, clock, network, protocol, storage } = run
+    const progressMs = (): number => Math.max(calls.progressMs, outbox.progressMs)
+    await whileAdvancing(clock, drainTimeoutMs, calls.idle(), progressMs)
+    const outboxStopped = outbox.stop(reason)
+    calls.close(reason)
+    release()
+    protocol.releaseSpares()
+    await network.stop()
+    await protocol.stop()
+    await outboxStopped
+    await view.kept.written()
+    try {
+      await lastWrite()
+    } finally {
+      await storage.close()
+    }
+  }
+
+  async #leaveMintingId(): Promise<void> {
+    const { driver, protocol, storage } = this.run
+    // After a broken invariant the counters are in doubt, so the next run takes a new id.
+    if (driver.isBroken) return
+    try {
+      await storage.write([protocol.mintingIdRow()])
+    } catch {
+      // Harmless: the next run mints its dots under a new id.
+    }
+  }
+}
+
+function storageLostError(location: string): StoreError {
+  const message = `The storage ${location} is gone, and the peer waits until it can be opened again. Nothing was done; try again later.`
+  return new StoreError('ERR_STORE_EVICTED', message, { details: { location } })
+}

@@ -1,0 +1,58 @@
+/**
+ * How `peer.ts` reaches a running peer: directly (`direct-link.ts`), or through whichever tab leads
+ * (`tabs/tab-link.ts`).
+ */
+import type { Ring } from '../../../dynamo/core/ring/ring.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { MemberInfo } from '../../api/members.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { PeerStatus } from '../../api/status.ts'
+import type { RefusedWrite, SyncState } from '../../api/sync.ts'
+import type { PlanParts } from '../../engine/cluster/change-plan.ts'
+import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
+import type { CheckedScope } from '../../engine/input/call-input.ts'
+import type { CheckedPeerOptions } from '../../engine/input/options.ts'
+import type { Live } from '../../support/live.ts'
+import type { Stopped } from '../../engine/runtime/stop-reason.ts'
+import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+import type { GroupState } from '../../api/group.ts'
+
+export interface Link {
+  readonly options: CheckedPeerOptions
+  readonly clock: Clock
+  readonly random: Random
+  /** The application's listeners. */
+  readonly events: PeerEventEmitter
+  readonly stopped: Stopped
+
+  /** Makes `peer` the one that uses this link. */
+  attach(peer: Peer): void
+  /** Throws if the link takes no calls. */
+  mustRun(): void
+  call<Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ): AnswerOf<Name>
+  /** Makes sure that the events of this name reach `events`. */
+  listen(name: string): void
+  sync(scope: CheckedScope): Live<SyncState>
+  refused(): Live<readonly RefusedWrite[]>
+  /** `undefined` in a follower, which has to make the call `group`. */
+  group(): GroupState | undefined
+  stop(): Promise<void>
+
+  // These answer at once. In a follower they may be a second old.
+  readonly peerId: string
+  readonly replicaId: string
+  /** True while `refused()` lists a write. */
+  readonly hasRefused: boolean
+  /** How far the wall clock is known to be ahead of those of the servers. */
+  readonly clockLeadMs: number
+  status(): PeerStatus
+  members(): readonly MemberInfo[]
+  metrics(): Readonly<Record<string, number>>
+  ring(): Ring
+  planner(): PlanParts
+}

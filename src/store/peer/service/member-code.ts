@@ -1,0 +1,44 @@
+/**
+ * The code that a client never runs. A page fetches it as a script of its own, so the other files
+ * of the store import only its type.
+ */
+import { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
+import { evict } from '../../engine/cluster/eviction.ts'
+import { expireTickets, revoke } from '../../engine/cluster/revoking.ts'
+import { importBackup } from '../../sync/device/import.ts'
+import { memberRole } from '../../engine/driver/forwarding/member-role.ts'
+import type { Platform } from '../../engine/runtime/platform.ts'
+import { helloSeal } from '../../engine/driver/hello-seal.ts'
+import { derivedRowsOf } from '../../engine/disk/derived-rows.ts'
+import { ReplicaUpkeep } from './replica-upkeep.ts'
+import { withReserve } from '../../engine/disk/reserve-use.ts'
+import { isKeyOfRights } from '../../support/rights-keys.ts'
+import { mintingIdOf } from '../../../dynamo/protocol/membership/left-minting-id.ts'
+import { replicaBackup } from '../../sync/device/replica-backup.ts'
+import { storedCopies } from '../../engine/cluster/stored-copies.ts'
+import { chunksFrom } from './backup-chunks.ts'
+
+export const memberCode = {
+  MemberPeer,
+  memberRole,
+  chunksFrom,
+  storedCopies,
+  replicaBackup,
+  mintingIdOf,
+  isKeyOfRights,
+  withReserve,
+  ReplicaUpkeep,
+  derivedRowsOf,
+  helloSeal,
+  importBackup,
+  evict,
+  expireTickets,
+  revoke
+} as const
+
+export type MemberCode = typeof memberCode
+
+/** What a peer is started on. */
+export interface PeerPlatform extends Platform {
+  readonly loadMemberCode: () => Promise<MemberCode>
+}

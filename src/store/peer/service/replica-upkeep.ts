@@ -1,0 +1,52 @@
+/** The parts of the store that follow a member's replica. A client has none of them. */
+import { adoptEarlierWrites } from '../../engine/disk/earlier-releases/earlier-writes.ts'
+import { SpaceReclaimer } from '../../engine/disk/space-reclaimer.ts'
+import { Expiry } from '../../engine/driver/expiry.ts'
+import { replicaReporter } from '../../engine/driver/replica-reporter.ts'
+import type { ReplicaEvent, Watchers } from '../../engine/driver/reporter.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { DroppedCopies } from '../../sync/local/dropped-copies.ts'
+import type { LocalView } from '../../sync/local/local-view.ts'
+import type { Outbox } from '../../sync/outbox/outbox.ts'
+import { restoreCopy } from '../../engine/driver/foreign-copies.ts'
+import type { RestoreCopy } from '../../sync/requests/reads.ts'
+
+export class ReplicaUpkeep {
+  readonly dropped: DroppedCopies
+  readonly report: (event: ReplicaEvent) => void
+  readonly #run: Omit<Run, 'seal'>
+  readonly #view: LocalView
+  readonly #expiry: Expiry
+  readonly #reclaimer: SpaceReclaimer
+
+  constructor(run: Omit<Run, 'seal'>, view: LocalView, watchers: Watchers) {
+    const { storage, clock, metrics } = run
+    this.#run = run
+    this.#view = view
+    this.dropped = new DroppedCopies(view)
+    this.#expiry = new Expiry(run)
+    this.#reclaimer = new SpaceReclaimer(storage, clock, () => metrics.count('storage.reclaimed'))
+    this.report = replicaReporter(run, {
+      watchers,
+      reclaimer: this.#reclaimer,
+      expiry: this.#expiry,
+      copies: view
+    })
+  }
+
+  readonly restoreCopy: RestoreCopy = (key, cached) => restoreCopy(this.#run, key, cached)
+
+  /** Takes up what an earlier run has left. The outbox must be open. */
+  resume(outbox: Outbox, hasExpiries: boolean): void {
+    // What is not taken over stays as hints, until the next start.
+    adoptEarlierWrites(this.#run, outbox, key => this.#view.stored.replica(key)).catch(
+      () => undefined
+    )
+    if (hasExpiries) this.#expiry.resume()
+  }
+
+  stop(): void {
+    this.#reclaimer.stop()
+    this.#expiry.stop()
+  }
+}

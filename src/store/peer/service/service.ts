@@ -1,0 +1,282 @@
+/**
+ * What each call does at the running peer. Its input has been checked by `peer.ts`. Inputs and
+ * answers must survive structured cloning, because the caller may be in another tab.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { ImportOptions } from '../../api/device.ts'
+import type { SyncState } from '../../api/sync.ts'
+import { keysOf } from '../../engine/cluster/status.ts'
+import { exportBackup } from '../../sync/device/export.ts'
+import type { PartCount, PartsQuestion } from '../../sync/device/tab-parts.ts'
+import { rememberedJoin, remembersJoin } from '../../engine/disk/remembered-join.ts'
+import { isMemberRun, type MemberRun, type Run } from '../../engine/driver/run.ts'
+import type {
+  CheckedChanges,
+  CheckedForgetting,
+  CheckedListing,
+  CheckedScope,
+  ContextToken
+} from '../../engine/input/call-input.ts'
+import type {
+  CheckedRange,
+  CheckedRequestOptions as Request,
+  TabCall
+} from '../../engine/input/options.ts'
+import { checkJoin, sortAddresses } from '../../engine/input/usable-addresses.ts'
+import {
+  refusalNews,
+  refusedEntry,
+  unsentWrites,
+  type RefusalNews
+} from '../../sync/outbox/refusals.ts'
+import { untilSent, type NotAwaited } from '../../sync/outbox/sent.ts'
+import type { SyncNews } from '../../sync/outbox/sync-scopes.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
+import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { PlannedWrite, ShownEdit, UpdateRound } from '../../sync/requests/update.ts'
+import { OfflineLists } from '../../sync/watch/offline-lists.ts'
+import type { OfflineNews, RangePatch } from '../../sync/watch/patches.ts'
+import { Watches } from '../../sync/watch/watches.ts'
+import { listChanges } from './changes.ts'
+import { clearLists } from './clear.ts'
+import type { Lifecycle } from './lifecycle.ts'
+import type { MemberCode } from './member-code.ts'
+import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
+import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
+import type { GroupState } from '../../api/group.ts'
+import { followGroup } from './group.ts'
+
+/** Whoever makes a call. */
+export interface Caller {
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A caller whom the call can ask something. */
+export interface AskedCaller<Question = unknown, Answer = unknown> extends Caller {
+  /** Runs the caller's function where the caller is. */
+  readonly back: (question: Question) => Promise<Answer>
+}
+
+/** A caller who may want to know what the call deletes. The call does not wait for that. */
+type ToldCaller<News> = Partial<AskedCaller<News, void>>
+
+function telling<News>({ back }: ToldCaller<News>): ((news: News) => void) | undefined {
+  return back && (news => void back(news).catch(() => undefined))
+}
+
+export type Service = ReturnType<typeof serviceOf>
+
+export function serviceOf(peer: Lifecycle) {
+  const watches = new Watches(peer)
+  const offlineLists = new OfflineLists(peer, watches)
+  const running = (): Run => {
+    peer.mustRun()
+    return peer.run
+  }
+  /**
+   * A request from a tab comes without its signal, and with that tab's default timeout. The timeout
+   * of this peer counts.
+   */
+  const served = (request: Request, { signal }: Caller): Request => {
+    const { timeoutMs } = request.named.includes('timeoutMs') ? request : peer.run.options
+    return signal === request.signal && timeoutMs === request.timeoutMs
+      ? request
+      : { ...request, signal, timeoutMs }
+  }
+  return {
+    get: (caller: Caller, key: Uint8Array, request: Request) =>
+      peer.requests.get(key, served(request, caller)),
+    range: (caller: Caller, range: CheckedRange, request: Request) =>
+      peer.requests.range(range, served(request, caller)),
+    put: (
+      caller: Caller,
+      key: Uint8Array,
+      context: ContextToken,
+      value: Uint8Array,
+      request: Request
+    ) => peer.requests.put(key, context, value, served(request, caller)),
+    delete: (
+      caller: ToldCaller<readonly SiblingInfo[]>,
+      key: Uint8Array,
+      context: ContextToken,
+      request: Request
+    ) => peer.requests.delete(key, context, served(request, caller), telling(caller)),
+    update: (
+      caller: AskedCaller<UpdateRound, PlannedWrite>,
+      key: Uint8Array,
+      patience: Patience,
+      request: Request,
+      shown?: ShownEdit,
+      takesOffer?: boolean
+    ) =>
+      peer.requests.update(
+        key,
+        { decide: caller.back, patience, shown, takesOffer: takesOffer === true },
+        served(request, caller)
+      ),
+    batch: (
+      caller: AskedCaller<BatchQuestion, BatchAnswer>,
+      keys: readonly BatchKey[],
+      request: Request
+    ) => peer.requests.batch({ keys, back: caller.back }, served(request, caller)),
+    clear: (caller: Caller, lists: readonly Uint8Array[], request: Request) =>
+      clearLists(peer, lists, served(request, caller)),
+    hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>
+      peer.requests.hurry(key, made, calls),
+    watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
+      peer.mustRun()
+      return watches.key(key, id, signal)
+    },
+    watchList: ({ signal }: Caller, range: CheckedRange, id: string): AsyncIterable<RangePatch> => {
+      peer.mustRun()
+      return watches.range(range, id, signal)
+    },
+    resizeWatch: (_caller: Caller, id: string, limit: number) => watches.resize(id, limit),
+    markWatch: (_caller: Caller, id: string, mark: number) => watches.mark(id, mark),
+    /** What this device has of keys, deletes included. It asks no owner. */
+    localRecords: (_caller: Caller, keys: readonly Uint8Array[]) =>
+      Promise.all(
+        keys.map(async key => {
+          running().tickets?.mustGrant('read', key)
+          return (await peer.view.find(key))?.record ?? emptyRecord
+        })
+      ),
+    changes: ({ signal }: Caller, asked: CheckedChanges) => {
+      peer.mustRun()
+      return listChanges(peer, asked, signal)
+    },
+    keepOffline: async (_caller: Caller, lists: readonly Uint8Array[], isWanted: boolean) => {
+      peer.mustRun()
+      await (isWanted ? offlineLists.change(lists, []) : offlineLists.change([], lists))
+    },
+    offline: (caller: AskedCaller<OfflineNews>) =>
+      notifying(caller, tell => offlineLists.follow(tell)),
+    visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
+      serveVisit(peer, room, back, signal),
+    async *keys(_caller: Caller, listing: CheckedListing) {
+      yield* keysOf(running(), peer.outbox.offlineKeys, listing, peer.memberCode?.storedCopies)
+    },
+    listen: (caller: AskedCaller, name: string) =>
+      notifying(caller, tell => {
+        const listener = ({ detail }: CustomEvent<unknown>): void => tell(detail)
+        peer.run.events.add(name, listener, undefined)
+        return () => peer.run.events.removeEventListener(name, listener)
+      }),
+    sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) =>
+      notifying(caller, peer.sync.live(scope).subscribe),
+    group: (caller: AskedCaller<GroupState>) => notifying(caller, tell => followGroup(peer, tell)),
+    syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
+    writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
+    outbox: async (_caller: Caller) => {
+      peer.mustRun()
+      return unsentWrites(peer.outbox.entries)
+    },
+    sent: ({ signal }: Caller, except: NotAwaited) => untilSent(peer, except, signal),
+    refused: (caller: AskedCaller<RefusalNews>) =>
+      notifying(caller, tell => peer.sync.onNews(refusalNews(() => peer.outbox.entries, tell))),
+    decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
+      peer.mustRun()
+      const entry = refusedEntry(peer.outbox.entries, id)
+      if (entry !== undefined) await peer.outbox.failed[decision](entry)
+    },
+    async *export(_caller: Caller) {
+      const mustRun = peer.thisRun()
+      for await (const chunk of exportBackup(
+        peer.run,
+        peer.kept,
+        peer.outbox,
+        peer.memberCode?.replicaBackup
+      )) {
+        mustRun()
+        yield chunk
+      }
+    },
+    import: async (
+      caller: AskedCaller<void, Uint8Array | undefined>,
+      stale: ImportOptions['stale']
+    ) => {
+      const [run, { memberCode }] = [running(), peer]
+      if (memberCode === undefined || !isMemberRun(run))
+        throw new StoreError(
+          'ERR_FORBIDDEN',
+          'A client cannot import. Give the backup to a server, with `dynamesh restore`.'
+        )
+      return memberCode.importBackup(
+        run,
+        peer.requests,
+        memberCode.chunksFrom(peer, caller.signal, caller.back),
+        {
+          stale,
+          signal: caller.signal
+        }
+      )
+    },
+    offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
+      peer.persistence.offered(back, signal),
+    forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
+    offerParts: ({ back, signal }: AskedCaller<PartsQuestion, readonly PartCount[]>) => {
+      peer.tabsWithParts.add(back)
+      return during(signal, () => void peer.tabsWithParts.delete(back))
+    },
+    join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
+    cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
+    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
+      asOperator(peer, 'revoke', (code, run) => code.revoke(run, name, onlyClient, signal)),
+    expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>
+      asOperator(peer, 'expireTickets', (code, run) =>
+        code.expireTickets(run, peerId, lifetimeMs, signal)
+      ),
+    renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
+    offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
+      during(
+        signal,
+        peer.ticketSources.add(tab, ({ peerId }) => back(peerId))
+      ),
+    tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
+    evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
+      asOperator(peer, 'evict', (code, run) => code.evict(run, name, isForced, signal)),
+    leave: ({ signal }: Caller) => peer.leave(signal)
+  }
+}
+
+/** @throws `ERR_FORBIDDEN` unless this peer may make that call of an operator */
+function asOperator<Result>(
+  peer: Lifecycle,
+  call: string,
+  work: (code: MemberCode, run: MemberRun) => Result
+): Result {
+  peer.mustRun()
+  const { memberCode, run } = peer
+  if (memberCode !== undefined && isMemberRun(run) && run.protocol.isOperator)
+    return work(memberCode, run)
+  throw new StoreError('ERR_FORBIDDEN', `${call} needs a ticket with the role operator.`)
+}
+
+function join(
+  { platform, connectivity, storage, options }: Run,
+  addresses: readonly string[]
+): void {
+  const { usable, problems } = checkJoin(platform, addresses, options)
+  for (const problem of problems)
+    options.logger.warn('an address to join by cannot be used', { problem })
+  connectivity.join(usable)
+  if (remembersJoin(options))
+    void rememberedJoin(storage, [...sortAddresses(platform, options.join).usable, ...usable])
+}
+
+/** Passes on notifications until the caller aborts. */
+function notifying<Value>(
+  { signal, back }: AskedCaller<Value>,
+  subscribe: (tell: (value: Value) => void) => () => void
+): Promise<void> {
+  return during(
+    signal,
+    subscribe(value => void back(value).catch(() => undefined))
+  )
+}
+
+/** Keeps a call open until its caller aborts, and then calls `end`. */
+function during(signal: AbortSignal | undefined, end: () => void): Promise<void> {
+  return new Promise(resolve => signal?.addEventListener('abort', () => resolve(end())))
+}

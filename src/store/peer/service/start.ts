@@ -1,0 +1,446 @@
+/** Puts a peer together: storage, identity, network, protocol, driver; and starts it. */
+import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Identity } from '../../../dynamo/ports/identity.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import type { ProtocolEvent } from '../../../dynamo/protocol/machine/effect.ts'
+import type { ClusterConfiguration } from '../../../dynamo/protocol/membership/hello.ts'
+import { TicketHolder } from '../../engine/access/ticket-holder.ts'
+import { TicketSources } from '../../engine/access/ticket-sources.ts'
+import type { PeerOptions } from '../../api/options.ts'
+import { nothingLeft } from '../../sync/device/forget.ts'
+import { ClosedTabs } from './closed-tabs.ts'
+import { Calls } from '../../engine/driver/calls.ts'
+import { counters } from '../../engine/runtime/counters.ts'
+import { Driver } from '../../engine/driver/driver.ts'
+import { clientRole } from '../../engine/driver/forwarding/client-role.ts'
+import { Connectivity, meetsAtRelays } from '../../engine/driver/connectivity.ts'
+import { notAdmitted } from '../../engine/driver/refusals.ts'
+import { noSeal, type HelloSeal } from '../../engine/driver/plain-hello.ts'
+import { handlers } from '../../engine/driver/network-handlers.ts'
+import { keptBound } from '../../sync/local/kept-bound.ts'
+import { KeptCopies } from '../../sync/local/kept-copies.ts'
+import { LocalView } from '../../sync/local/local-view.ts'
+import { Outbox } from '../../sync/outbox/outbox.ts'
+import { Lifecycle, type Started } from './lifecycle.ts'
+import { checkPeerOptions, type CheckedPeerOptions } from '../../engine/input/options.ts'
+import { addressCheck, sortAddresses } from '../../engine/input/usable-addresses.ts'
+import { optionWarnings } from '../../engine/input/option-warnings.ts'
+import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { ClientPeer } from '../../../dynamo/protocol/roles/client-peer.ts'
+import type { MemberCode, PeerPlatform } from './member-code.ts'
+import { Reads } from '../../sync/requests/reads.ts'
+import { rememberedJoin, remembersJoin } from '../../engine/disk/remembered-join.ts'
+import { sparingLogger } from '../../engine/runtime/sparing-logger.ts'
+import {
+  forgetCluster,
+  hasCopies,
+  loadStorageState,
+  someRows,
+  type RememberedPeer,
+  type StorageState
+} from '../../engine/disk/storage-state.ts'
+import { createNetwork, createRingPeer, sealOf } from '../../engine/driver/assembly.ts'
+import { Protocol } from '../../engine/driver/protocol.ts'
+import { reporter, type Watchers } from '../../engine/driver/reporter.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import { describer } from '../../engine/cluster/status.ts'
+import { DirectLink } from './direct-link.ts'
+import type { ReplicaUpkeep } from './replica-upkeep.ts'
+import { withShare } from '../../engine/disk/reserve-share.ts'
+
+/** How long startup waits for the key count. */
+const indexWaitMs = 100
+
+interface Occasion {
+  /** The peer ran in another tab until now. Calls are waiting, so it waits for no other peer. */
+  readonly isTakeover?: boolean
+  /** The id of the tab that runs the peer for all tabs. */
+  readonly tabId?: string
+  /** Called for each step of a start that has many. Calls that wait for it then wait on. */
+  readonly advanced?: () => void
+}
+
+/**
+ * Starts a peer on `platform`, and returns the link to it. With addresses to join by, a peer that
+ * is new to the cluster waits until it can answer a first read, for `timeoutMs` at most: without an
+ * answer it starts isolated, and joins when it can. A refused peer without data of its own does not
+ * start.
+ *
+ * @throws `ERR_OPTIONS` and related codes for bad options; `ERR_STORE_*`, `ERR_IO`, `ERR_IDB_*`
+ * when the storage cannot be opened; `ERR_LISTEN` when an address cannot be listened on;
+ * `ERR_NOT_ADMITTED` and related codes when it is new and nobody lets it in
+ */
+export async function startPeer(
+  platform: PeerPlatform,
+  options: unknown,
+  occasion: Occasion = {}
+): Promise<DirectLink> {
+  const peer = await startLifecycle(platform, options, occasion)
+  // Nobody has the peer yet, so only a broken invariant can have stopped it.
+  const broken = peer.stopReason.live.snapshot()
+  if (broken === undefined) return new DirectLink(peer)
+  await peer.stop()
+  throw broken
+}
+
+/** The peer of a closed tab gets its tickets from the `shared` sources of the open tabs. */
+async function startLifecycle(
+  platform: PeerPlatform,
+  options: unknown,
+  { isTakeover = false, tabId, advanced }: Occasion,
+  shared?: TicketSources
+): Promise<Lifecycle> {
+  const given = checkPeerOptions(platform, options, addressCheck(platform))
+  for (const doubt of optionWarnings(given))
+    given.logger.warn('an option may not be what was meant', { doubt })
+  const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
+  const storage =
+    typeof checked.storage === 'string'
+      ? platform.storage(checked.storage, checked.storageBytesMax)
+      : checked.storage
+  const issuers = Promise.all(
+    checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster))
+  )
+  const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
+  const lasting: LastingParts = {
+    metrics: counters(),
+    events: new PeerEventEmitter(),
+    watchers: new Map(),
+    issuers,
+    added: [],
+    ticketSources,
+    isTakeover,
+    advanced
+  }
+  let started = await startRun(platform, checked, storage, lasting)
+  const { connectivity, tickets } = started.run
+  const forgetGoodbye = platform.onGoodbye(() => {
+    started.run.protocol.releaseSpares()
+    started.run.network.goodbye()
+  })
+  const { otherTabs } = platform
+  const closedTabs =
+    otherTabs &&
+    new ClosedTabs(otherTabs, more =>
+      startLifecycle(
+        { ...otherTabs.platform(), loadMemberCode: platform.loadMemberCode },
+        { ...(options as PeerOptions), ...more },
+        {},
+        ticketSources
+      )
+    )
+  const peer: Lifecycle = new Lifecycle(started, {
+    ticketSources,
+    restart: async remembered => {
+      started = await startRun(
+        platform,
+        checked,
+        storage,
+        { ...lasting, added: started.run.connectivity.added },
+        remembered
+      )
+      started.run.connectivity.started()
+      return started
+    },
+    withClosedTabs: use => closedTabs?.reopened(peer, use) ?? use(nothingLeft),
+    ended: forgetGoodbye
+  })
+  closedTabs?.send(peer)
+  if (isTakeover || shared !== undefined) {
+    connectivity.started()
+    return peer
+  }
+  await started.indexed
+  // A returning device can serve its local copies at once.
+  const isNewcomer = !started.hasMetOthers && checked.join.length > 0 && tickets?.isAwaited !== true
+  await firstContact(started, isNewcomer)
+  // The storage may have been lost and reopened meanwhile.
+  const { refusal } = started.run.connectivity
+  if (
+    !isNewcomer ||
+    refusal === undefined ||
+    started.outbox.entries.undelivered().length > 0 ||
+    (await someRows(storage, prefixes.row)) > 0
+  ) {
+    connectivity.started()
+    return peer
+  }
+  try {
+    await forgetCluster(storage)
+  } finally {
+    await peer.stop()
+  }
+  throw notAdmitted(refusal)
+}
+
+/** Waits, for a bounded time, for the members that this peer's first read needs. */
+async function firstContact({ run, hasMetOthers }: Started, isNewcomer: boolean): Promise<void> {
+  const { connectivity, protocol, options } = run
+  if (protocol.isFullReplica || meetsAtRelays(options)) {
+    if (!hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
+  } else if (isNewcomer) await connectivity.firstReadable()
+  else if (options.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
+}
+
+/**
+ * Opens the storage and starts a peer on it. `remembered` is the in-memory state of a peer that
+ * lost its storage.
+ */
+async function startRun(
+  platform: PeerPlatform,
+  options: CheckedPeerOptions,
+  storage: Storage,
+  lasting: LastingParts,
+  remembered?: RememberedPeer
+): Promise<Started> {
+  await storage.open(options.logger)
+  lasting.advanced?.()
+  const { repaired } = storage.status()
+  if (repaired !== undefined) options.logger.warn('the storage was repaired', { repaired })
+  try {
+    return await startOn(platform, options, storage, lasting, remembered)
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await storage.close().catch(() => undefined)
+    throw error
+  }
+}
+
+/** The parts of a peer that survive the loss of its storage. */
+interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
+  readonly watchers: Watchers
+  /** The cluster's keys, the new one first; none without a secret. */
+  readonly issuers: Promise<readonly Identity[]>
+  /** The addresses given to `join()`. */
+  readonly added: readonly string[]
+  readonly ticketSources: TicketSources
+  readonly isTakeover: boolean
+  readonly advanced: Occasion['advanced']
+}
+
+/** What stands in for a member's code. A client has no copies, and its cluster has no secret. */
+const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal, withReserve: withShare }
+
+async function startOn(
+  platform: PeerPlatform,
+  given: CheckedPeerOptions,
+  storage: Storage,
+  lasting: LastingParts,
+  remembered: RememberedPeer | undefined
+): Promise<Started> {
+  const { metrics, events, watchers, added } = lasting
+  const { cluster, partitions, replicas, logger, authorities } = given
+  const hasAuthority = authorities.length > 0
+  const issuers = await lasting.issuers
+  const configuration: ClusterConfiguration = {
+    cluster,
+    partitions,
+    replicas,
+    hasAuthority,
+    keys: [...authorities, ...issuers.map(({ peerId }) => peerId)]
+  }
+  const { inspection } = platform
+  const state = await loadStorageState(storage, configuration, platform.random, {
+    loadDerivedRows: async () => (await platform.loadMemberCode()).derivedRowsOf,
+    remembered,
+    recordOf: inspection?.recordOf,
+    issuers,
+    mayBeUnguarded: !given.isLocalOnly,
+    advanced: lasting.advanced,
+    logger
+  })
+  const tickets = hasAuthority
+    ? new TicketHolder(
+        platform,
+        given,
+        storage,
+        platform.identity(state.seed).peerId,
+        lasting.ticketSources
+      )
+    : undefined
+  if (tickets !== undefined) await tickets.load(lasting.isTakeover)
+  const isClient = tickets?.isClient === true
+  const options = isClient
+    ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+    : given
+  const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
+  const role =
+    memberCode === undefined ? clientCode : { ...memberCode, Role: memberCode.MemberPeer }
+  const ringPeer = createRingPeer(
+    { platform, ...role },
+    options,
+    configuration,
+    state,
+    issuers,
+    tickets
+  )
+  const join = await addressesToJoin(platform, options, storage, added)
+  const roleOf = isClient || memberCode === undefined ? clientRole : memberCode.memberRole
+  const network = createNetwork(
+    { platform, options, metrics, ringPeer },
+    { seed: state.seed, join, clusterKeys: issuers },
+    roleOf
+  )
+  const calls = new Calls({
+    clock: platform.clock,
+    metrics,
+    inFlightMax: platform.defaults.inFlightMax,
+    abandon: call => protocol.abandon(call)
+  })
+  const kept = new KeptCopies(storage, platform.clock, keptBound(platform, options))
+  // A new peer should say how many keys it holds, but a large store is not waited for.
+  let hasIndexed = (): void => undefined
+  const indexed = within(platform.clock, indexWaitMs, done => (hasIndexed = done))
+  const report = (event: ProtocolEvent): void => {
+    if (event.type === 'reachability') network.reachabilityChanged(event.peer, event.reachable)
+    return event.type === 'indexed' ? hasIndexed() : tell(event)
+  }
+  const threw = (error: StoreError): void => {
+    inspection?.threw(error)
+    logger.warn('something inside dynamesh failed', {
+      code: error.code,
+      message: error.message,
+      stack: error.cause instanceof Error ? error.cause.stack : error.stack
+    })
+    events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
+  }
+  const gone = Promise.withResolvers<StoreError>()
+  const broken = Promise.withResolvers<StoreError>()
+  const driver = new Driver({
+    peer: ringPeer,
+    storage: kept.makingRoom(),
+    network,
+    clock: platform.clock,
+    metrics,
+    report,
+    withReserve: role.withReserve,
+    keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
+    threw,
+    broke: error => {
+      outbox.invariants.halt(error)
+      broken.resolve(error)
+    },
+    storageGone: gone.resolve,
+    settle: (call, outcome) => calls.settle(call, outcome),
+    inspection
+  })
+  const { clock, random } = platform
+  const connectivity = new Connectivity({ ringPeer, network, events, clock, options }, added)
+  const protocol = new Protocol(ringPeer, driver, clock.wallMs())
+  const parts = {
+    platform,
+    clock,
+    random,
+    options,
+    metrics,
+    events,
+    storage,
+    network,
+    ringPeer,
+    protocol,
+    driver,
+    calls,
+    connectivity,
+    tickets
+  }
+  const outbox: Outbox = new Outbox(parts, kept.makingRoom())
+  const view = new LocalView(parts, kept, outbox)
+  outbox.view = view
+  const upkeep: ReplicaUpkeep | undefined =
+    memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
+  const reads = new Reads(parts, view, upkeep?.restoreCopy)
+  const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
+  kept.onFailure = error => driver.checkGone(error)
+  void kept.load()
+  protocol.start()
+  tickets?.keep({
+    renewed: (ticket, readsLess) => {
+      protocol.present(ticket)
+      network.redial?.()
+      outbox.failed.ticketChanged()
+      events.emit('ticket:renewed', {})
+      // Each watch reads again, and so finds out whether it still may.
+      if (readsLess)
+        for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
+    },
+    failed: ({ message }) => {
+      logger.warn('the ticket could not be renewed', { message })
+      events.emit('ticket:failed', { message })
+    }
+  })
+  try {
+    await network.start(handlers(parts, configuration, role.helloSeal(issuers, random)))
+    await outbox.open(lasting.advanced)
+  } catch (error) {
+    hasIndexed()
+    kept.firstScan.release()
+    connectivity.stop()
+    upkeep?.stop()
+    tickets?.stop()
+    await network.stop()
+    await driver.stop()
+    throw error
+  }
+  connectivity.dialling()
+  upkeep?.resume(outbox, state.hasExpiries)
+  protocol.announce(network.addresses())
+  return {
+    run: {
+      ...parts,
+      seal:
+        tickets === undefined
+          ? sealOf(cluster, issuers)
+          : contextSeal(cluster, tickets.held?.contextKey)
+    },
+    view,
+    outbox,
+    reads,
+    watchers,
+    memberCode,
+    seed: state.seed,
+    release: () => {
+      connectivity.stop()
+      kept.firstScan.release()
+      tickets?.stop()
+      upkeep?.stop()
+    },
+    storageGone: gone.promise,
+    broken: broken.promise,
+    indexed,
+    startedEmpty: emptinessOf(state, remembered),
+    hasMetOthers: state.view.size > 1
+  }
+}
+
+/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
+async function memberCodeIfNeeded(
+  platform: PeerPlatform,
+  storage: Storage,
+  state: StorageState,
+  isClient: boolean
+): Promise<MemberCode | undefined> {
+  return isClient && !(await hasCopies(storage, state)) ? undefined : platform.loadMemberCode()
+}
+
+async function addressesToJoin(
+  platform: PeerPlatform,
+  options: CheckedPeerOptions,
+  storage: Storage,
+  added: readonly string[]
+): Promise<readonly string[]> {
+  const { usable, problems } = sortAddresses(platform, [...new Set([...options.join, ...added])])
+  for (const problem of problems)
+    options.logger.warn('an address to join by cannot be used', { problem })
+  return remembersJoin(options) ? rememberedJoin(storage, usable) : usable
+}
+
+function emptinessOf(
+  { isNew }: StorageState,
+  remembered: RememberedPeer | undefined
+): Started['startedEmpty'] {
+  if (!isNew) return undefined
+  return remembered === undefined ? 'new' : 'emptied'
+}

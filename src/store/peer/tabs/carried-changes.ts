@@ -1,0 +1,33 @@
+/**
+ * Carries a list's feed from the leader. The next leader goes on from the last page that arrived,
+ * and no page is left out.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { ListChanges } from '../../api/changes.ts'
+import type { CheckedChanges } from '../../engine/input/call-input.ts'
+import type { OpenCalls } from './open-calls.ts'
+import { pulled } from './pulled.ts'
+
+export function carriedChanges(
+  calls: OpenCalls,
+  asked: CheckedChanges,
+  signal: AbortSignal | undefined
+): AsyncIterable<ListChanges> {
+  return pulled<ListChanges>(signal, async (push, over) => {
+    const rest = { ...asked }
+    // The first page of the next leader waits its turn, or it would replace one that the reader has
+    // not taken yet.
+    let taken = Promise.resolve()
+    const next = (page: ListChanges): Promise<void> => {
+      rest.cursor = page.cursor
+      taken = taken.then(() => push(page))
+      return taken
+    }
+    try {
+      await calls.run('changes', [rest], { signal: over, attempt: () => next })
+    } catch (error) {
+      // A feed ends when its peer stops.
+      if (!isStoreError(error) || error.code !== 'ERR_CLOSED') throw error
+    }
+  })
+}

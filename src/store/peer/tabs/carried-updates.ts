@@ -1,0 +1,163 @@
+/**
+ * Carries a tab's updates to the leader. The next leader gets the same write again: the same
+ * request id, context and value. So a change does not count twice.
+ *
+ * A function that has not run cannot be stored, and a page that is being left gets no more
+ * messages. So while an update waits for the owners, the leader *offers* the kept copy in advance.
+ * If the user leaves, the tab makes the update to that, and needs no answer. An edit that is on the
+ * screen needs no offer: its call has it, and the leader writes that if the tab has gone.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { PutResult, SiblingInfo } from '../../api/requests.ts'
+import { waitOf } from '../../engine/input/call-input.ts'
+import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
+import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { PlannedWrite, ShownEdit, UpdateRound } from '../../sync/requests/update.ts'
+import type { InputOf } from '../service/call-table.ts'
+import { textOf } from '../../support/text.ts'
+import type { NumberedRequest } from './write-numbers.ts'
+import type { Tab } from './tab.ts'
+
+type Decide = (round: UpdateRound) => Promise<PlannedWrite>
+
+interface OpenUpdate {
+  readonly name: string
+  readonly call: TabCall
+  readonly decide: Decide
+  /**
+   * True if it may share the write of the update before it, because it waits too and has no options
+   * of its own.
+   */
+  readonly isPlain: boolean
+  /** Aborts when its call has ended. */
+  readonly ended: AbortController
+  /** Its write, which every leader gets. */
+  first?: Promise<PlannedWrite>
+  offer?: UpdateRound
+}
+
+export class CarriedUpdates {
+  readonly #tab: Tab
+  /** In the order of their calls. */
+  readonly #open = new Set<OpenUpdate>()
+
+  constructor(tab: Tab) {
+    this.#tab = tab
+  }
+
+  /** `asked` is the request as it crosses to another tab. */
+  async carry(
+    back: Decide,
+    key: Uint8Array,
+    patience: Patience,
+    request: CheckedRequestOptions,
+    asked: NumberedRequest,
+    shown: ShownEdit | undefined
+  ): Promise<PutResult> {
+    const { calls, platform } = this.#tab
+    let requestId: RequestId | undefined
+    let draftId: RequestId | undefined
+    const decide: Decide = async round => {
+      const write = await back(round)
+      if (round.isDraft === true) draftId = write.requestId
+      else requestId ??= write.requestId
+      return write
+    }
+    const mayWait = patience === 'always'
+    const update: OpenUpdate = {
+      name: toMapKey(key),
+      call: asked.call,
+      decide,
+      ended: new AbortController(),
+      isPlain: mayWait && request.named.length === 0
+    }
+    const beforeResending = (): void => {
+      asked.call.isRepeated = true
+      // An earlier leader may have written the edit, or sent its draft, without this tab's word.
+      asked.requestId ??= requestId ?? draftId ?? shown?.requestId
+    }
+    const attempt = (): Decide => {
+      let rounds = 0
+      return async round => {
+        if (round.standIn === undefined)
+          return round.isDraft !== true && rounds++ === 0
+            ? (update.first ??= decide(round))
+            : decide(round)
+        update.offer = round
+        return { ...round.plan, value: undefined }
+      }
+    }
+    const unsubscribe = mayWait ? platform.onLeaving?.(() => this.#leave(key, update)) : undefined
+    this.#open.add(update)
+    try {
+      return await calls.run('update', [key, patience, asked, shown, mayWait], {
+        ...waitOf(request),
+        attempt,
+        beforeResending,
+        requestId: isLeft => requestId ?? draftId ?? (isLeft ? shown?.requestId : undefined)
+      })
+    } finally {
+      unsubscribe?.()
+      update.ended.abort()
+      this.#open.delete(update)
+    }
+  }
+
+  /**
+   * Makes an update to its offer, and those behind it on top. They become one write. Without an
+   * offer, the leader is asked to hurry.
+   */
+  #leave(key: Uint8Array, head: OpenUpdate): void {
+    if (head.first !== undefined) return
+    const offer = this.#unlessOverdue(head.offer)
+    let last = Promise.resolve<PlannedWrite | undefined>(undefined)
+    const told = Promise.withResolvers<PlannedWrite>()
+    const calls: TabCall[] = []
+    const queue = [...this.#open].filter(({ name }) => name === head.name)
+    for (const update of queue.slice(queue.indexOf(head))) {
+      if (offer === undefined || (update !== head && !update.isPlain)) break
+      const before = last
+      const made = before.then(write =>
+        update.decide(write === undefined ? offer : after(write, offer))
+      )
+      last = made.then(
+        write => {
+          calls.push(update.call)
+          return write
+        },
+        () => before
+      )
+      update.first = made.then(() => told.promise)
+      // The error of a function reaches its caller when the leader asks for the write.
+      update.first.catch(() => undefined)
+    }
+    void last.then(write => {
+      // The next leader gets this write with the updates, and can tell whether it was taken.
+      const input: InputOf<'hurry'> = [key, write, calls]
+      const beforeResending = (): void => void input.splice(1)
+      // If the update is refused, no later leader may get its write.
+      const { signal } = head.ended
+      this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
+      if (write !== undefined) told.resolve(write)
+    })
+  }
+
+  /** An edit of a value that has expired since the offer would expire with it. */
+  #unlessOverdue(offer: UpdateRound | undefined): UpdateRound | undefined {
+    const { clock, mirror } = this.#tab
+    const expiresAtMs = keptExpiryMs(offer?.siblings ?? []) || Infinity
+    return expiresAtMs > clock.wallMs() - mirror.clockLeadMs ? offer : undefined
+  }
+}
+
+/** The round of an update that follows this write. */
+function after(write: PlannedWrite, { standIn }: UpdateRound): UpdateRound {
+  const { value } = write
+  return {
+    plan: write,
+    standIn,
+    siblings: [{ ...(standIn as SiblingInfo), value, text: value && textOf(value) }]
+  }
+}

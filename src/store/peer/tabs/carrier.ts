@@ -1,0 +1,356 @@
+/**
+ * Carries a tab's calls to the leader. Each new leader gets the open ones again, and most calls
+ * need nothing but their row in the call table for that. This file has the care that the others
+ * need: a write must count once, a listing must go on where it was, and a read may be answered from
+ * the database before any tab leads.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
+import { numberedRequest } from '../../../dynamo/core/request-names.ts'
+import type { KeyInfo } from '../../api/status.ts'
+import { waitOf, type CheckedScope } from '../../engine/input/call-input.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import { scopesOf, scopesOfClear } from '../../sync/outbox/sync-scopes.ts'
+import type { BatchAnswer } from '../../sync/requests/batch.ts'
+import { commitAllowanceMs } from '../../engine/runtime/progress.ts'
+import { untilAborted } from '../../engine/runtime/wait.ts'
+import {
+  callTable,
+  type AnswerOf,
+  type CallerOf,
+  type CallName,
+  type InputOf
+} from '../service/call-table.ts'
+import type { Link } from '../service/link.ts'
+import type { AskedCaller } from '../service/service.ts'
+import { carriedChanges } from './carried-changes.ts'
+import { CarriedUpdates } from './carried-updates.ts'
+import type { EarlyReads } from './early-reads.ts'
+import { pulled, type Push } from './pulled.ts'
+import type { KeyPatch, RangePatch } from '../../sync/watch/patches.ts'
+import type { Tab } from './tab.ts'
+import { WriteNumbers } from './write-numbers.ts'
+
+type Carry<Name extends CallName> = (
+  caller: CallerOf<Name>,
+  ...input: InputOf<Name>
+) => AnswerOf<Name> extends AsyncIterable<infer Item> ? AsyncIterable<Item> : AnswerOf<Name>
+
+type EarlyRead<Result> = (reads: EarlyReads) => Promise<Result | undefined>
+
+export function carrier(tab: Tab): Link['call'] {
+  const careful = { ...reads(tab), ...writes(tab), ...others(tab) }
+  return (name, caller, ...input) => {
+    const carry = careful[name] as
+      | ((caller: unknown, ...input: readonly unknown[]) => unknown)
+      | undefined
+    return (
+      carry === undefined ? plainly(tab, name, caller, input) : carry(caller, ...input)
+    ) as AnswerOf<typeof name>
+  }
+}
+
+/** A stream cannot be rewound, so one that has begun fails at a takeover. */
+function plainly(
+  tab: Tab,
+  name: CallName,
+  caller: Partial<AskedCaller<never>>,
+  input: readonly unknown[]
+): unknown {
+  const run = ({ signal, back }: typeof caller, outcome: WriteOutcome): Promise<unknown> =>
+    tab.calls.run(name, input as [], {
+      signal,
+      ...(back && { attempt: oneAttempt(back, outcome) as () => never })
+    })
+  switch (callTable[name].answer) {
+    case 'stream':
+      return pulled(
+        caller.signal,
+        async (back, signal) => void (await run({ signal, back }, 'none'))
+      )
+    case 'nothing':
+      return tab.unawaited(run(caller, 'indeterminate'))
+    case 'result':
+      return run(caller, 'indeterminate')
+  }
+}
+
+/** Lets only the first attempt that calls `back` use it. */
+function oneAttempt<Question, Answer>(
+  back: (question: Question) => Promise<Answer>,
+  outcome: WriteOutcome
+): () => typeof back {
+  let first: unknown
+  return () => {
+    const attempt: typeof back = async question => {
+      if ((first ??= attempt) === attempt) return back(question)
+      throw new StoreError(
+        'ERR_ABORTED',
+        'The tab that ran the peer went away in the middle of the backup. Start again.',
+        { outcome }
+      )
+    }
+    return attempt
+  }
+}
+
+type Careful = { readonly [Name in CallName]?: Carry<Name> }
+
+function reads(tab: Tab): Careful {
+  /** The watches, by id. The next leader gets each with its latest limit and mark. */
+  const streams = new Map<
+    string,
+    { readonly window: { limit: number } | undefined; mark: number }
+  >()
+  const early = async <Result>(
+    request: CheckedRequestOptions,
+    read: EarlyRead<Result>
+  ): Promise<Result | undefined> => {
+    const mayBeKept =
+      !mustBeMet(request, 'r') && (await tab.isLoadingSlowly()) && request.signal?.aborted !== true
+    return mayBeKept ? tab.readEarly(read) : undefined
+  }
+  const watching = <Item>(
+    signal: AbortSignal | undefined,
+    read: EarlyRead<Iterable<Item>>,
+    id: string,
+    follow: (options: {
+      signal: AbortSignal
+      attempt: () => Push<Item>
+      showsWrites: true
+    }) => Promise<void>,
+    window?: { limit: number }
+  ): AsyncIterable<Item> =>
+    pulled<Item>(signal, async (push, signal) => {
+      const stream = { window, mark: 0 }
+      streams.set(id, stream)
+      const attempt = (): Push<Item> => {
+        // The mark must arrive after the watch, which is sent once this function has returned.
+        if (stream.mark > 0)
+          queueMicrotask(() => tab.unawaited(tab.calls.run('markWatch', [id, stream.mark])))
+        return push
+      }
+      try {
+        // Each piece waits until the one before it was taken. The watch does not wait for the last,
+        // which its own first patch replaces.
+        let taken: Promise<void> | undefined
+        for (const piece of (await tab.readEarly(read)) ?? []) {
+          await untilAborted([signal], async () => taken)
+          taken = push(piece)
+        }
+        await follow({ signal, attempt, showsWrites: true })
+      } catch (error) {
+        // A watch ends when its peer stops.
+        if (!isStoreError(error) || error.code !== 'ERR_CLOSED') throw error
+      } finally {
+        streams.delete(id)
+      }
+    })
+  return {
+    get: async (_, key, request) =>
+      (tab.isEarly ? await early(request, rows => rows.get(key)) : undefined) ??
+      tab.calls.run('get', [key, sent(request)], waitOf(request)),
+    range: async (_, range, request) =>
+      (tab.isEarly ? await early(request, rows => rows.range(range)) : undefined) ??
+      tab.calls.run('range', [range, sent(request)], waitOf(request)),
+    watch: ({ signal }, key, id) =>
+      watching<KeyPatch>(
+        signal,
+        rows => rows.keyPatches(key),
+        id,
+        options => tab.calls.run('watch', [key, id], options)
+      ),
+    watchList: ({ signal }, range, id) => {
+      const window = { ...range }
+      return watching<RangePatch>(
+        signal,
+        rows => rows.rangePatches(window),
+        id,
+        options => tab.calls.run('watchList', [window, id], options),
+        window
+      )
+    },
+    resizeWatch: (_, id, limit) => {
+      const { window } = streams.get(id) ?? {}
+      if (window !== undefined) window.limit = limit
+      tab.headStart.end()
+      tab.unawaited(tab.calls.run('resizeWatch', [id, limit]))
+    },
+    markWatch: (_, id, mark) => {
+      const stream = streams.get(id)
+      if (stream !== undefined) stream.mark = mark
+      tab.unawaited(tab.calls.run('markWatch', [id, mark]))
+    },
+    localRecords: async ({ signal }, keys) =>
+      (await tab.readEarly(rows => rows.records(keys))) ??
+      tab.calls.run('localRecords', [keys], { signal }),
+    changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
+    offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
+    group: ({ signal, back }) => tab.calls.run('group', [], { signal, attempt: () => back }),
+    // Each leader asks the tab for all that it needs.
+    visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
+    keys: (_, listing) =>
+      pulled<KeyInfo>(undefined, async (push, signal) => {
+        // The next leader goes on after the last key.
+        const rest = { ...listing }
+        let left = listing.limit ?? Infinity
+        let taken = Promise.resolve()
+        const next = (info: KeyInfo): Promise<void> => {
+          rest.after = info.key.slice()
+          if (left-- > 0) taken = taken.then(() => push(info))
+          return taken
+        }
+        await tab.calls.run('keys', [rest], { signal, attempt: () => next })
+        await taken
+      })
+  }
+}
+
+const ignore = async (): Promise<void> => undefined
+
+function writes(tab: Tab): Careful {
+  const updates = new CarriedUpdates(tab)
+  const numbers = new WriteNumbers(tab.id)
+  let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
+  /** The tab makes the id, so that it outlives the leader. */
+  const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
+    requestId ?? numberedRequest(tab.mirror.replicaId, (count = (count + 1) >>> 0))
+  const failed = (scope: CheckedScope): void => {
+    const noting = tab.calls.run('writeFailed', [scope])
+    // If the tab stops before a leader has noted the failure, the state stays.
+    tab.unawaited(noting.then(tab.sync.hold('refused', scopesOf(scope))))
+  }
+  /** Lets the sync state tell of a write that no leader may have got. */
+  const counted = async <Result>(
+    scope: CheckedScope,
+    writing: Promise<Result>,
+    scopes?: readonly string[]
+  ): Promise<Result> => {
+    // The write is lost if the page is closed before the engine has it.
+    tab.headStart.end()
+    const release =
+      tab.direct === undefined
+        ? tab.sync.hold('saving', scopes ?? scopesOf(scope))
+        : tab.sync.holdOnceFollowing(() => scopes ?? scopesOf(scope))
+    try {
+      return await writing
+    } catch (error) {
+      if (
+        isStoreError(error) &&
+        ['ERR_OVERLOADED', 'ERR_NO_TAB', 'ERR_CLOSED'].includes(error.code)
+      )
+        failed(scope)
+      throw error
+    } finally {
+      release()
+    }
+  }
+  return {
+    put: (_, key, context, value, request) => {
+      const requestId = idOf(request)
+      const writing = numbers.during({ ...request, requestId }, false, (asked, beforeResending) =>
+        tab.calls.run('put', [key, context, value, asked], {
+          ...waitOf(request),
+          bytes: value.length,
+          requestId: () => requestId,
+          beforeResending
+        })
+      )
+      return counted({ key }, writing)
+    },
+    delete: ({ back = ignore }, key, context, request) => {
+      const requestId = idOf(request)
+      const deleting = numbers.during(
+        { ...request, requestId },
+        request.force,
+        (asked, beforeResending) =>
+          tab.calls.run('delete', [key, context, asked], {
+            ...waitOf(request),
+            attempt: () => back,
+            requestId: () => requestId,
+            beforeResending
+          })
+      )
+      return counted({ key }, deleting)
+    },
+    update: ({ back }, key, patience, request, shown) => {
+      const named = shown && { ...shown, requestId: idOf(request) }
+      // An edit that is on the screen was made to the tab's edits before it.
+      const updating = numbers.during(request, shown !== undefined, asked =>
+        updates.carry(back, key, patience, request, asked, named)
+      )
+      return counted({ key }, updating)
+    },
+    batch: ({ back }, keys, request) => {
+      // Every leader gets the same writes, so that the batch counts once.
+      const answers = new Map<number, Promise<BatchAnswer>>()
+      const answer: typeof back = question => {
+        if (question === 'entered') return back(question)
+        const made = answers.get(question.from) ?? back(question)
+        answers.set(question.from, made)
+        return made
+      }
+      const writing = numbers.during(request, false, (asked, beforeResending) =>
+        tab.calls.run('batch', [keys, asked], {
+          ...waitOf(request),
+          commitMs: commitAllowanceMs(keys.length),
+          attempt: () => answer,
+          requestId: () => (answers.size > 0 ? '' : undefined),
+          beforeResending
+        })
+      )
+      return counted({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
+    },
+    clear: (_, lists, request) => {
+      // A clear is a write, so it must not be repeated hours later. It has no request id of its
+      // own.
+      const clearing = numbers.during(request, false, (asked, beforeResending) =>
+        tab.calls.run('clear', [lists, asked], {
+          ...waitOf(request),
+          requestId: () => '',
+          beforeResending
+        })
+      )
+      return counted({ list: lists[0] as Uint8Array }, clearing, scopesOfClear(lists))
+    },
+    writeFailed: (_, scope) => failed(scope)
+  }
+}
+
+/** The calls that change the tab too, or name it. */
+function others(tab: Tab): Careful {
+  return {
+    join: (caller, addresses) => {
+      const remember = (): void =>
+        void (tab.join = [...new Set([...tab.join, ...addresses])].slice(-joinAddressesMax))
+      if (tab.direct === undefined)
+        return tab.unawaited(tab.calls.run('join', [addresses]).then(remember))
+      // The leader's caller learns of a bad address at once.
+      tab.direct.call('join', caller, addresses)
+      remember()
+    },
+    renewTicket: () => tab.calls.run('renewTicket', [tab.id]),
+    leave: async ({ signal }) => {
+      await tab.calls.run('leave', [], { signal })
+      await tab.stop()
+    },
+    offerParts: ({ signal, back }) =>
+      tab.calls.run('offerParts', [], { signal, attempt: () => back }),
+    forget: async (_, options) => {
+      // The data stays if the page is closed before the engine has deleted it.
+      tab.headStart.end()
+      const result = await tab.calls.run('forget', [options])
+      if (!options.isCheckOnly) await tab.forgotten()
+      return result
+    }
+  }
+}
+
+/**
+ * A signal cannot cross to another tab. It travels beside the input, and the service puts it back.
+ */
+function sent(request: CheckedRequestOptions): CheckedRequestOptions {
+  return request.signal === undefined ? request : { ...request, signal: undefined }
+}

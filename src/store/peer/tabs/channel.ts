@@ -1,0 +1,130 @@
+/**
+ * The messages between tabs. They come from this origin, which can read the database anyway, so
+ * they are trusted. None has the cluster's secret. Some have a ticket or the key that seals
+ * contexts, as the database has.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'
+import type { PeerStateCopy } from './route.ts'
+import type { CallName } from '../service/call-table.ts'
+
+/**
+ * The version in package.json. Only tabs of one version call each other, so a release may change
+ * the calls.
+ */
+export const libraryVersion = '0.7.0'
+
+/**
+ * On the channel of all tabs. Every release must keep that channel's name, and `version` in each of
+ * its messages.
+ */
+export type Announcement =
+  /** `advanced`: the start of the peer takes long, and has made progress. */
+  | { readonly type: 'hello' | 'advanced' }
+  | {
+      readonly type: 'leader'
+      readonly term: string
+      readonly fingerprints: readonly string[]
+      readonly isReady: boolean
+    }
+  | { readonly type: 'connect'; readonly term: string; readonly session: string }
+  | { readonly type: 'ended'; readonly isForgotten: boolean }
+
+/** On the channel of one session. */
+export type FollowerMessage =
+  | {
+      readonly type: 'call'
+      readonly id: number
+      readonly name: CallName
+      readonly input: readonly unknown[]
+    }
+  | { readonly type: 'abort'; readonly id: number }
+  | { readonly type: 'ping' | 'close' }
+  | Settled
+
+export type LeaderMessage =
+  | {
+      readonly type: 'back'
+      readonly id: number
+      readonly call: number
+      readonly question: unknown
+    }
+  | { readonly type: 'mirror'; readonly mirror: PeerStateCopy }
+  /** `alive` says only that the leader runs. */
+  | { readonly type: 'close' | 'alive' }
+  | Settled
+
+type Settled =
+  | { readonly type: 'result'; readonly id: number; readonly result: unknown }
+  | { readonly type: 'error'; readonly id: number; readonly error: PlainError | undefined }
+
+/** Structured cloning would drop these fields. */
+type PlainError = Pick<StoreError, 'code' | 'message' | 'outcome' | 'details'>
+
+interface Numbered {
+  readonly number: number
+}
+
+/**
+ * The channel of one session. Chromium drops the messages for a page that stands in a debugger. So
+ * the messages are numbered, and a gap counts as a `close`: the follower then connects again, and
+ * repeats its open calls.
+ */
+export function openSessionChannel<Out, In>(
+  origin: Origin,
+  name: string,
+  receive: (message: In | { readonly type: 'close' }) => void
+): Channel<Out> {
+  let sent = 0
+  let received = 0
+  const channel = origin.openChannel<Out & Numbered, In & Numbered>(name, message =>
+    receive(message.number === received++ ? message : { type: 'close' })
+  )
+  return {
+    post: message => {
+      // A message that is not plain data throws, and must leave no gap.
+      channel.post({ ...message, number: sent })
+      sent += 1
+    },
+    close: () => channel.close()
+  }
+}
+
+/** Sends the result or the error of `work`. */
+export async function reply(
+  channel: Channel<Settled>,
+  id: number,
+  work: () => Promise<unknown>
+): Promise<void> {
+  try {
+    channel.post({ type: 'result', id, result: await work() })
+  } catch (thrown) {
+    const error = isStoreError(thrown)
+      ? {
+          code: thrown.code,
+          message: thrown.message,
+          outcome: thrown.outcome,
+          details: thrown.details
+        }
+      : undefined
+    channel.post({ type: 'error', id, error })
+  }
+}
+
+export function settle(waiting: PromiseWithResolvers<unknown> | undefined, message: Settled): void {
+  if (message.type === 'result') return waiting?.resolve(message.result)
+  const { error } = message
+  waiting?.reject(
+    error === undefined
+      ? new Error('A function in another tab threw.')
+      : new StoreError(error.code, error.message, error)
+  )
+}
+
+/** Orders versions as semver does: a prerelease comes before its release. */
+export function compareVersions(a: string, b: string): number {
+  if (a === b) return 0
+  const sortable = (version: string): string =>
+    `${version.replaceAll(/\d+/g, digits => digits.padStart(16, '0'))}${version.includes('-') ? '' : '~'}`
+  return sortable(a) < sortable(b) ? -1 : 1
+}

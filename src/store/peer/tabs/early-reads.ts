@@ -1,0 +1,182 @@
+/**
+ * Reads the local view straight from the database, while no tab runs the peer yet. Results say
+ * `from: 'kept'`. Nothing is written.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { grantsKey, grantsList } from '../../../dynamo/core/members/grants.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { sealContext } from '../../../dynamo/core/versions/context-seal.ts'
+import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { keptKey, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { clockLeadKey, storedLeadMs } from '../../../dynamo/protocol/membership/clock-lead.ts'
+import type { GetResult, RangeEntry, RangeResult } from '../../api/requests.ts'
+import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
+import type { CheckedRange } from '../../engine/input/options.ts'
+import { markedSpans, spanMarksOf } from '../../sync/local/kept-rows.ts'
+import type { OwnWrites } from '../../sync/local/overlay.ts'
+import {
+  itemOf,
+  StoredView,
+  type StoredRange,
+  type StoredRows
+} from '../../sync/local/stored-view.ts'
+import type * as Outbox from '../../sync/outbox/stored-overlay.ts'
+import { getResult, seenEarly, type Writers } from '../../sync/requests/read-results.ts'
+import { textOf } from '../../support/text.ts'
+import { pieceMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/watch/patches.ts'
+import type { LastRun } from './last-run.ts'
+
+/**
+ * The watch itself begins only after the early read. So a longer list is shown up to here, and the
+ * peer brings the rest.
+ */
+const listedMax = 20_000
+
+export interface EarlyParts {
+  readonly rows: StoredRows
+  readonly clock: Clock
+  /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
+  readonly loadOutbox: () => Promise<Pick<typeof Outbox, 'storedOverlay'>>
+}
+
+const noWrites: OwnWrites = {
+  onTop: (_key, confirmed) => confirmed,
+  has: () => false,
+  keys: () => []
+}
+
+/**
+ * Each read gives `undefined` for what this device does not know, or may not read. That is left to
+ * the peer.
+ */
+export class EarlyReads {
+  readonly run: LastRun
+  readonly #rows: StoredRows
+  readonly #clock: Clock
+  readonly #loadOutbox: EarlyParts['loadOutbox']
+  readonly #writers: Writers = {
+    ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica)
+  }
+  #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
+
+  constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
+    this.#loadOutbox = loadOutbox
+    this.#rows = rows
+    this.#clock = clock
+    this.run = run
+  }
+
+  async get(key: Uint8Array): Promise<GetResult | undefined> {
+    if (!grantsKey(this.run.grants, 'read', key)) return undefined
+    const view = await this.#view(() => undefined)
+    const confirmed = await view.confirmed(key).catch(() => undefined)
+    const record = view.shown(key, confirmed?.record ?? emptyRecord)
+    return confirmed === undefined && record.siblings.length === 0
+      ? undefined
+      : this.#result(key, record)
+  }
+
+  async range(range: CheckedRange): Promise<RangeResult | undefined> {
+    const found = await this.#range(range)
+    if (found === undefined) return undefined
+    const { items, next, isWhole } = found
+    return {
+      entries: items.map(item => this.#entry(item)),
+      next,
+      isWhole,
+      from: 'kept',
+      replied: [],
+      r: 0,
+      n: 0
+    }
+  }
+
+  /** A key that is not known has an empty record. */
+  async records(keys: readonly Uint8Array[]): Promise<WholeRecord[] | undefined> {
+    if (!keys.every(key => grantsKey(this.run.grants, 'read', key))) return undefined
+    const view = await this.#view(() => undefined)
+    return Promise.all(
+      keys.map(async key => view.shown(key, (await view.confirmed(key))?.record ?? emptyRecord))
+    )
+  }
+
+  /** What a watch of the key shows first. */
+  async keyPatches(key: Uint8Array): Promise<Iterable<KeyPatch> | undefined> {
+    const found = await this.get(key)
+    return found && [{ ...found, key: key.slice(), ...standing }]
+  }
+
+  /** What a watch of the range shows first. */
+  async rangePatches(range: CheckedRange): Promise<Iterable<RangePatch> | undefined> {
+    const found = await this.#range({ ...range, limit: Math.min(range.limit, listedMax) })
+    return found && this.#pieces(found)
+  }
+
+  *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
+    for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
+      const changed = items
+        .slice(start, start + pieceMax.items)
+        .map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
+      const reader = readerOf(changed, this.#writers, this.run.seal, true)
+      const view =
+        start + changed.length < items.length
+          ? undefined
+          : ({ from: 'kept', isWhole, next, ...standing } as const)
+      yield { isFirst: start === 0, changed, removed: [], view, reader }
+    }
+  }
+
+  async #range(range: CheckedRange): Promise<StoredRange | undefined> {
+    if (!grantsList(this.run.grants, listPrefix(range.list))) return undefined
+    const damaged: Uint8Array[] = []
+    const view = await this.#view(row => damaged.push(row))
+    const marks: string[] = []
+    for await (const { key } of intactRows(
+      this.#rows,
+      { prefix: keptKey(listPrefix(spanMarksOf(range.list))) },
+      () => undefined
+    ))
+      marks.push(toMapKey(keyOfRow(key)))
+    const found = await view.range(range, { spans: markedSpans(toMapKey(range.list), marks) })
+    if (found === undefined || damaged.length === 0) return found
+    return found.items.length === 0 ? undefined : { ...found, isWhole: false }
+  }
+
+  async #view(damaged: (row: Uint8Array) => void): Promise<StoredView> {
+    this.#layers ??= Promise.all([this.#ownWrites(), firstIntact(this.#rows, [clockLeadKey])])
+    const [own, leadRow] = await this.#layers
+    const lead = storedLeadMs(leadRow)
+    return new StoredView({
+      rows: this.#rows,
+      unwritten: new Map(),
+      clock: this.#clock,
+      leadMs: () => lead,
+      own,
+      damaged
+    })
+  }
+
+  async #ownWrites(): Promise<OwnWrites> {
+    for await (const _row of this.#rows.scan({ prefix: prefixes.outbox, limit: 1 }))
+      return (await this.#loadOutbox()).storedOverlay(
+        this.#rows,
+        this.#clock.wallMs(),
+        this.run.tombstoneGraceMs
+      )
+    return noWrites
+  }
+
+  #entry({ key, record }: StoredRange['items'][number]): RangeEntry {
+    const item = itemOf(key).slice()
+    return Object.assign(this.#result(key, record), { key, item, itemText: textOf(item) })
+  }
+
+  #result(key: Uint8Array, record: WholeRecord): GetResult {
+    return getResult({ record, from: 'kept', replied: [], r: 0, n: 0 }, this.#writers, () =>
+      sealContext(this.run.seal, key, seenEarly(record))
+    )
+  }
+}
+
+const standing = { isKnown: true, isEditable: false, mark: 0 } as const

@@ -1,0 +1,346 @@
+/**
+ * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock
+ * on when a tab closes or crashes. A tab that hangs keeps it, so a follower that hears nothing
+ * steals it. Safety does not depend on any of this: the storage fences old leaders.
+ *
+ * After a site's data was cleared, tabs that were open before and tabs that are opened later no
+ * longer share their locks, so two tabs can hold this one. The tab that is fenced then follows the
+ * other. It keeps its lock, so that no tab that waits for it starts a third peer.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import { compareVersions, type Announcement } from './channel.ts'
+import { FollowerSession } from './follower-session.ts'
+import type { Leader, Term } from './leader.ts'
+import { tickMs, type Route } from './route.ts'
+
+/** Ticks without a word from the holder of the lock before it is stolen. */
+const silentTicksMax = 5
+
+/** A tick that is this late is kept from running by long work. */
+const overdueTickMs = 1.25 * tickMs
+
+type TermEvents = Pick<Term, 'lease' | 'fenced' | 'ended' | 'advanced' | 'running'>
+
+export interface Candidate {
+  /** Of the lock and of the channel. */
+  readonly name: string
+  readonly version: string
+  readonly origin: Origin
+  readonly clock: Clock
+  readonly random: Random
+  /** Tabs share a peer only if they have one of these in common. */
+  readonly fingerprints: readonly string[]
+  /** `undefined` where the peer cannot run. */
+  readonly lead: ((term: TermEvents) => Promise<Leader>) | undefined
+  /** `undefined` between two leaders. */
+  linked(route: Route | undefined): void
+  /** Some tab is starting the peer. */
+  starting(): void
+  /** That start has made progress. */
+  advanced(): void
+  /** A tick passed without a leader that answers. */
+  waited(): void
+  /** This tab could not start the peer. It tries again unless it is stopped. */
+  failed(error: StoreError): void
+  /** This tab cannot use the peer any more. */
+  refused(error: StoreError): void
+  /** See {@route Term.ended}. */
+  ended(isForgotten: boolean): void
+}
+
+type Versioned = Announcement & { readonly version: string }
+
+export class Election {
+  leader: Leader | undefined
+  readonly #tab: Candidate
+  #channel: Channel<Versioned> | undefined
+  /** Aborting it withdraws the request for the lock, or releases the lock. */
+  #claim: AbortController | undefined
+  /** Aborting it ends this tab's term. */
+  #lease: AbortController | undefined
+  /** True while this tab holds the lock, and another one leads. */
+  #isStandingBy = false
+  #term: string | undefined
+  #session: FollowerSession | undefined
+  #silentTicks = 0
+  /** When this tab last gave a sign of life, and when it last told of the progress of its start. */
+  #aliveMs = 0
+  #advancedMs = 0
+  #failures = 0
+  #pauseTicks = 0
+  #isStopping = false
+  #cancelTick: () => void = () => undefined
+  #releaseStealLock: () => void = () => undefined
+
+  constructor(tab: Candidate) {
+    this.#tab = tab
+  }
+
+  enter(): void {
+    if (this.#channel !== undefined || this.#isStopping) return
+    const { origin, name } = this.#tab
+    this.#channel = origin.openChannel(name, (message: Versioned) => this.#receive(message))
+    this.#silentTicks = 0
+    this.#aliveMs = this.#tab.clock.monotonicMs()
+    this.#announce({ type: 'hello' })
+    this.#request('wait')
+    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+  }
+
+  /** Gives up everything at once, before the page is frozen or left. It may `enter` again. */
+  withdraw(): void {
+    this.#cancelTick()
+    this.#releaseStealLock()
+    this.#resign()
+    this.#disconnect()
+    this.#channel?.close()
+    this.#channel = undefined
+  }
+
+  /** Withdraws for good. This tab's `calls` settle first. */
+  async stop(calls: Promise<void>): Promise<void> {
+    this.#isStopping = true
+    await calls
+    await this.leader?.stop()
+    this.leader = undefined
+    this.withdraw()
+  }
+
+  /**
+   * The library's code is running in this tab. On a slow phone that may leave no time for ticks and
+   * pings, and the other tabs must not take this one for hanging.
+   */
+  readonly running = (nowMs: number): void => {
+    if (nowMs - this.#aliveMs < overdueTickMs) return
+    this.#aliveMs = nowMs
+    this.leader?.sayAlive()
+    this.#session?.ping()
+  }
+
+  /** Tells the calls of all tabs, once a tick at most, that this tab's start goes on. */
+  #advanced(): void {
+    const nowMs = this.#tab.clock.monotonicMs()
+    if (nowMs - this.#advancedMs < tickMs) return
+    this.#advancedMs = nowMs
+    this.#tab.advanced()
+    this.#announce({ type: 'advanced' })
+  }
+
+  #announce(message: Announcement): void {
+    this.#channel?.post({ ...message, version: this.#tab.version })
+  }
+
+  #announceTerm(): void {
+    // A leader that is stopping must not turn away the next user, who may have another secret.
+    if (this.#term !== undefined && !this.#isStopping)
+      this.#announce({
+        type: 'leader',
+        term: this.#term,
+        fingerprints: this.#tab.fingerprints,
+        isReady: this.leader !== undefined
+      })
+  }
+
+  #receive(message: Versioned): void {
+    const order = compareVersions(message.version, this.#tab.version)
+    if (order < 0) return this.#announce({ type: 'hello' })
+    if (order > 0) return this.#tab.refused(outdated(this.#tab.version, message.version))
+    switch (message.type) {
+      case 'hello':
+        return this.#announceTerm()
+      case 'advanced':
+        this.#silentTicks = 0
+        return this.#tab.advanced()
+      case 'connect':
+        return message.term === this.#term ? this.leader?.accept(message.session) : undefined
+      case 'ended':
+        return this.#ended(message.isForgotten)
+      case 'leader':
+        if (this.#term !== undefined) return this.leader?.doubt()
+        this.#silentTicks = 0
+        if (!message.fingerprints.some(each => this.#tab.fingerprints.includes(each)))
+          return this.#tab.refused(otherOptions())
+        if (message.term !== this.#session?.term) this.#disconnect()
+        return message.isReady ? this.#connect(message.term) : this.#tab.starting()
+    }
+  }
+
+  #ended(isForgotten: boolean): void {
+    if (this.leader === undefined) this.#resign()
+    this.#tab.ended(isForgotten)
+  }
+
+  /**
+   * A session that is there is named again. The leader may have missed the first `connect`, or this
+   * tab the leader's `close`.
+   */
+  #connect(term: string): void {
+    this.#session ??= this.#newSession(term)
+    this.#announce({ type: 'connect', term, session: this.#session.name })
+  }
+
+  #newSession(term: string): FollowerSession {
+    const name = `${this.#tab.name} ${toHex(this.#tab.random.bytes(8))}`
+    return new FollowerSession(this.#tab.origin, name, term, {
+      opened: route => this.#tab.linked(route),
+      heard: () => (this.#silentTicks = 0),
+      closed: () => {
+        this.#disconnect()
+        this.#announce({ type: 'hello' })
+      }
+    })
+  }
+
+  #disconnect(): void {
+    if (this.#session === undefined) return
+    this.#session.close()
+    this.#session = undefined
+    this.#tab.linked(undefined)
+  }
+
+  #tick(): void {
+    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+    this.#aliveMs = this.#tab.clock.monotonicMs()
+    if (this.leader !== undefined) return this.leader.tick()
+    this.#session?.ping()
+    if (this.#session === undefined || this.#silentTicks > 0) {
+      this.#announce({ type: 'hello' })
+      this.#tab.waited()
+    }
+    if (this.#term !== undefined) return
+    this.#silentTicks += 1
+    if (this.#isStandingBy) {
+      if (this.#silentTicks > (this.#session === undefined ? 1 : silentTicksMax)) void this.#lead()
+    } else if (this.#claim === undefined) {
+      if (--this.#pauseTicks <= 0) this.#request('wait')
+    } else if (this.#silentTicks > silentTicksMax) void this.#steal()
+  }
+
+  /** All followers lose patience together. A second lock picks one, unless its holder hangs too. */
+  async #steal(): Promise<void> {
+    const { origin, name, clock } = this.#tab
+    const ifHeld = this.#silentTicks > 2 * silentTicksMax ? 'steal' : 'give up'
+    const steal = async (isGranted: boolean): Promise<void> => {
+      if (!isGranted || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
+      // The clock of a tab that has withdrawn may stand still, and it would keep this lock.
+      if (this.#channel === undefined) return
+      this.#request('steal')
+      await within(clock, 2 * tickMs, done => (this.#releaseStealLock = done))
+    }
+    await origin.requestLock(`steal ${name}`, ifHeld, steal).ended.catch(() => undefined)
+  }
+
+  #request(ifHeld: 'wait' | 'steal'): void {
+    const { lead, origin, name } = this.#tab
+    if (lead === undefined || this.#isStopping || this.#channel === undefined) return
+    this.#claim?.abort()
+    this.#silentTicks = 0
+    this.#claim = new AbortController()
+    const { signal } = this.#claim
+    const hold = async (): Promise<void> => {
+      if (signal.aborted) return
+      const released = new Promise(resolve => signal.addEventListener('abort', resolve))
+      void this.#lead()
+      await released
+    }
+    const request = origin.requestLock(name, ifHeld, hold)
+    signal.addEventListener('abort', () => request.withdraw())
+    request.ended.catch((cause: unknown) => {
+      if (signal.aborted) return
+      if (this.#term === undefined && !this.#isStandingBy) return this.#tab.refused(denied(cause))
+      // The lock was stolen.
+      this.#lease?.abort()
+      this.#resign()
+      this.#announce({ type: 'hello' })
+    })
+  }
+
+  async #lead(): Promise<void> {
+    const { lead } = this.#tab
+    if (lead === undefined || (this.#isStandingBy && this.#isStopping)) return
+    this.#disconnect()
+    this.#isStandingBy = false
+    this.#lease = new AbortController()
+    const lease = this.#lease.signal
+    const fenced = (): void => (lease.aborted ? undefined : this.#standBy())
+    const ended = (isForgotten: boolean): void => {
+      this.#announce({ type: 'ended', isForgotten })
+      this.#ended(isForgotten)
+    }
+    const advanced = (): void => (lease.aborted ? undefined : this.#advanced())
+    this.#advancedMs = this.#tab.clock.monotonicMs()
+    this.#term = toHex(this.#tab.random.bytes(8))
+    this.#announceTerm()
+    this.#tab.starting()
+    try {
+      const leader = await lead({ lease, fenced, ended, advanced, running: this.running })
+      if (lease.aborted) return leader.abandon()
+      this.leader = leader
+      this.#failures = 0
+      this.#announceTerm()
+      this.#tab.linked(leader.route)
+    } catch (cause) {
+      if (lease.aborted) return
+      this.#resign()
+      this.#pauseTicks = Math.min(2 ** this.#failures++, 30)
+      this.#tab.failed(
+        isStoreError(cause)
+          ? cause
+          : new StoreError('ERR_INTERNAL', 'The peer did not start. Reload the page.', { cause })
+      )
+    }
+  }
+
+  #standBy(): void {
+    // The lease ends first, so that the peer does not say goodbye in the name of the one that runs
+    // now.
+    this.#lease?.abort()
+    this.#endTerm()
+    this.#isStandingBy = true
+    this.#silentTicks = 0
+    this.#announce({ type: 'hello' })
+  }
+
+  #resign(): void {
+    this.#endTerm()
+    this.#isStandingBy = false
+    this.#claim?.abort()
+    this.#claim = undefined
+  }
+
+  #endTerm(): void {
+    const { leader } = this
+    if (this.#term !== undefined) this.#tab.linked(undefined)
+    this.leader = undefined
+    this.#term = undefined
+    leader?.abandon()
+    this.#lease?.abort()
+  }
+}
+
+function outdated(version: string, newer: string): StoreError {
+  const message =
+    `Another tab runs a newer version of this site (dynamesh ${newer}, here ${version}). ` +
+    'Reload this page.'
+  return new StoreError('ERR_STORE_VERSION', message, { details: { version, newer } })
+}
+
+function otherOptions(): StoreError {
+  return new StoreError(
+    'ERR_STORE_CLUSTER',
+    'Another tab uses this storage with another cluster, secret or quorum. Close the other ' +
+      'tabs of this site and reload, or choose another storage.'
+  )
+}
+
+function denied(cause: unknown): StoreError {
+  const message =
+    'The browser denies this page its storage. Allow site data, or run without keeping data: ' +
+    "storage: 'memory'."
+  return new StoreError('ERR_IDB_UNAVAILABLE', message, { cause })
+}

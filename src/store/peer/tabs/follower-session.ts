@@ -1,0 +1,124 @@
+/** A follower's end of its channel to the leader. */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'
+import {
+  openSessionChannel,
+  reply,
+  settle,
+  type FollowerMessage,
+  type LeaderMessage
+} from './channel.ts'
+import type { Route, PeerStateCopy } from './route.ts'
+import type { CallName } from '../service/call-table.ts'
+import type { AskedCaller } from '../service/service.ts'
+
+interface OpenCall extends PromiseWithResolvers<unknown> {
+  readonly caller: AskedCaller
+  readonly release: () => void
+  /** What the caller's own function threw. The call fails with that very object. */
+  thrown?: unknown
+}
+
+export interface SessionEvents {
+  opened(route: Route): void
+  heard(): void
+  closed(): void
+}
+
+export class FollowerSession {
+  readonly name: string
+  readonly term: string
+  readonly #channel: Channel<FollowerMessage>
+  readonly #events: SessionEvents
+  readonly #calls = new Map<number, OpenCall>()
+  #route: { mirror: PeerStateCopy; call: Route['call'] } | undefined
+  #lastId = 0
+
+  constructor(origin: Origin, name: string, term: string, events: SessionEvents) {
+    this.name = name
+    this.term = term
+    this.#events = events
+    this.#channel = openSessionChannel(origin, name, (message: LeaderMessage) =>
+      this.#receive(message)
+    )
+  }
+
+  ping(): void {
+    // Until the leader has opened its end, a ping would be lost, and leave a gap.
+    if (this.#route !== undefined) this.#channel.post({ type: 'ping' })
+  }
+
+  close(): void {
+    this.#channel.post({ type: 'close' })
+    this.#channel.close()
+    for (const call of this.#calls.values()) call.release()
+  }
+
+  async #call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown> {
+    const id = ++this.#lastId
+    try {
+      this.#channel.post({ type: 'call', id, name, input })
+    } catch (cause) {
+      throw new StoreError('ERR_OPTIONS', `The arguments of ${name} must be plain data.`, { cause })
+    }
+    const abort = (): void => this.#channel.post({ type: 'abort', id })
+    caller.signal?.addEventListener('abort', abort)
+    const call: OpenCall = {
+      ...Promise.withResolvers(),
+      caller,
+      release: () => caller.signal?.removeEventListener('abort', abort)
+    }
+    this.#calls.set(id, call)
+    try {
+      return await call.promise
+    } catch (error) {
+      if ('thrown' in call) throw call.thrown
+      if (isStoreError(error)) throw error
+      throw new StoreError(
+        'ERR_INTERNAL',
+        `${name} failed in the tab that runs the peer. Please report this.`,
+        {
+          outcome: 'indeterminate'
+        }
+      )
+    } finally {
+      this.#calls.delete(id)
+      call.release()
+    }
+  }
+
+  #receive(message: LeaderMessage): void {
+    this.#events.heard()
+    switch (message.type) {
+      case 'mirror':
+        return this.#mirror(message.mirror)
+      case 'back':
+        return void reply(this.#channel, message.id, () =>
+          answer(this.#calls.get(message.call), message.question)
+        )
+      case 'alive':
+        return undefined
+      case 'close':
+        return this.#events.closed()
+      default:
+        return settle(this.#calls.get(message.id), message)
+    }
+  }
+
+  #mirror(mirror: PeerStateCopy): void {
+    if (this.#route === undefined) {
+      this.#route = { mirror, call: (name, input, caller) => this.#call(name, input, caller) }
+      this.#events.opened(this.#route)
+    } else this.#route.mirror = mirror
+  }
+}
+
+async function answer(call: OpenCall | undefined, question: unknown): Promise<unknown> {
+  if (call === undefined) return undefined
+  try {
+    return await call.caller.back(question)
+  } catch (error) {
+    call.thrown = error
+    throw error
+  }
+}

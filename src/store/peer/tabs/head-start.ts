@@ -1,0 +1,47 @@
+/**
+ * Lets a page draw from its database before its engine starts. The engine's script, and its index of
+ * all copies, would take the main thread from the first rows.
+ *
+ * One read often leads to the next: an app reads its teams, draws them, and then reads the tasks of
+ * one. So the engine waits for a pause in the reads.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { within } from '../../engine/runtime/wait.ts'
+
+const pauseMs = 100
+/** The head start of an app that never pauses, or of a database that does not answer. */
+const headStartMsMax = 2000
+
+export class HeadStart {
+  /** Somebody needs the engine, or there is nothing to read. */
+  end!: () => void
+  readonly #clock: Clock
+  readonly #ended: Promise<void>
+  #reads = 0
+  #pause: PromiseWithResolvers<void> | undefined
+  #cancelPause: (() => void) | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#ended = within(clock, headStartMsMax, end => (this.end = end))
+  }
+
+  /** The result of an early read, or `undefined` if it fails. */
+  async during<Result>(read: Promise<Result>): Promise<Result | undefined> {
+    const pause = (this.#pause ??= Promise.withResolvers())
+    this.#cancelPause?.()
+    this.#reads += 1
+    const result = await read.catch(() => undefined)
+    if (--this.#reads === 0)
+      this.#cancelPause = this.#clock.schedule(pauseMs, () => {
+        this.#pause = undefined
+        pause.resolve()
+      })
+    return result
+  }
+
+  /** Resolves when the engine may take its next step. */
+  wait(): Promise<void> {
+    return Promise.race([this.#ended, this.#pause?.promise])
+  }
+}

@@ -1,0 +1,50 @@
+/** Writes the row that `last-run.ts` reads. Only the engine does, so this loads with the engine. */
+import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { utf8 } from '../../support/text.ts'
+import { lastRunKey } from '../../engine/disk/last-run-key.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { LastRunRow } from './last-run.ts'
+import type { PeerStateCopy } from './route.ts'
+
+export function lastRunRow(
+  runName: string,
+  running: PeerStateCopy,
+  { seal, tickets, protocol }: Run
+): StorageOperation {
+  const mirror: PeerStateCopy = {
+    ...running,
+    status: {
+      ...running.status,
+      state: 'isolated',
+      addresses: [],
+      connections: [],
+      links: [],
+      joinFailures: [],
+      ...(running.status.relays && {
+        relays: running.status.relays.map(({ url }) => ({
+          url,
+          connected: false,
+          obstacle: undefined
+        }))
+      }),
+      networkCut: false
+    },
+    members: running.members.map(member =>
+      member.self ? member : { ...member, reachability: 'unknown', connection: undefined }
+    ),
+    metrics: {},
+    sync: 'waiting for the network'
+  }
+  // The row has only prefixes, so a key under an exact grant is read once the engine has loaded.
+  const readable = tickets?.readGrants
+    .filter(({ exact }) => !exact)
+    .map(({ prefix }) => [...prefix])
+  const row: LastRunRow = {
+    runName,
+    mirror,
+    seal: [seal.tag, [...seal.key]],
+    ...(readable && { readable }),
+    tombstoneGraceMs: protocol.tombstoneGraceMs
+  }
+  return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }
+}

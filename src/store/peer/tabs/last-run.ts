@@ -1,0 +1,47 @@
+/**
+ * A row that lets the next page start before the peer's code has arrived: who the peer is, whom it
+ * knew, what it may read, and the key that seals contexts. It counts only for the same library
+ * version and options, which are then known to be good.
+ */
+import type { Grant } from '../../../dynamo/core/members/grants.ts'
+import { sealWithKey, type ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import { lastRunKey } from '../../engine/disk/last-run-key.ts'
+import { textOf } from '../../support/text.ts'
+import type { PeerStateCopy } from './route.ts'
+
+export interface LastRun {
+  readonly mirror: PeerStateCopy
+  readonly seal: ContextSeal
+  readonly grants: readonly Grant[]
+  readonly tombstoneGraceMs: number
+}
+
+export interface LastRunRow {
+  readonly runName: string
+  readonly mirror: PeerStateCopy
+  readonly seal: readonly [tag: number, key: readonly number[]]
+  /** The prefixes that the peer may read. @default all keys */
+  readonly readable?: readonly (readonly number[])[]
+  readonly tombstoneGraceMs: number
+}
+
+export async function readLastRun(
+  storage: Pick<Storage, 'read'>,
+  runName: string
+): Promise<LastRun | undefined> {
+  const [bytes] = await storage.read([lastRunKey])
+  const row = bytes && (JSON.parse(textOf(bytes) ?? '') as LastRunRow)
+  if (row?.runName !== runName) return undefined
+  const grants = (row.readable ?? [[]]).map(prefix => ({
+    prefix: Uint8Array.from(prefix),
+    read: true,
+    write: false
+  }))
+  return {
+    mirror: row.mirror,
+    grants,
+    tombstoneGraceMs: row.tombstoneGraceMs,
+    seal: sealWithKey(row.mirror.status.cluster, row.seal[0], Uint8Array.from(row.seal[1]))
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * The leader's end of its channel to one follower. A follower whose session was closed connects
+ * again and repeats its calls.
+ */
+import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'
+import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import {
+  openSessionChannel,
+  reply,
+  settle,
+  type FollowerMessage,
+  type LeaderMessage
+} from './channel.ts'
+import type { Route } from './route.ts'
+import { callTable, frequentEvents, type CallName, type InputOf } from '../service/call-table.ts'
+import type { RangePatch } from '../../sync/watch/patches.ts'
+import { forAnotherTab } from './carried-patches.ts'
+
+/**
+ * Ticks of silence that end a session. Fewer while an update waits for the follower, because other
+ * updates of that key wait too.
+ */
+const silentTicksMax = { idle: 10, updating: 2 } as const
+
+export class LeaderSession {
+  readonly #channel: Channel<LeaderMessage>
+  readonly #route: Route
+  readonly #closed: () => void
+  readonly #calls = new Map<
+    number,
+    { readonly controller: AbortController; readonly settledKey: Uint8Array | undefined }
+  >()
+  readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
+  #mirroring: Promise<void> | undefined
+  #lastId = 0
+  #silentTicks = 0
+  #isClosed = false
+
+  constructor(origin: Origin, name: string, route: Route, closed: () => void) {
+    this.#route = route
+    this.#closed = closed
+    this.#channel = openSessionChannel(origin, name, (message: FollowerMessage) =>
+      this.#receive(message)
+    )
+    void this.#sendMirror()
+  }
+
+  tick(): void {
+    const isUpdating = [...this.#questions.values()].some(
+      ({ name }) => name === 'update' || name === 'batch'
+    )
+    if (++this.#silentTicks > silentTicksMax[isUpdating ? 'updating' : 'idle']) this.close()
+    // The follower's ping may be waiting here behind thousands of other messages.
+    else if (this.#silentTicks > 1) this.sayAlive()
+  }
+
+  sayAlive(): void {
+    this.#channel.post({ type: 'alive' })
+  }
+
+  close(): void {
+    this.#channel.post({ type: 'close' })
+    this.#channel.close()
+    this.#isClosed = true
+    for (const { controller, settledKey } of this.#calls.values()) {
+      const abort = (): void => controller.abort(new CallerGone())
+      // The tab may have shown such a write. So it gets its turn, and is in the outbox before its
+      // call ends.
+      if (settledKey === undefined) abort()
+      else
+        this.#route.call('hurry', [settledKey], { back: async () => undefined }).then(abort, abort)
+    }
+    for (const question of this.#questions.values()) question.reject(new CallerGone())
+    this.#closed()
+  }
+
+  #receive(message: FollowerMessage): void {
+    this.#silentTicks = 0
+    switch (message.type) {
+      case 'call':
+        return void reply(this.#channel, message.id, () =>
+          this.#serve(message.id, message.name, message.input)
+        )
+      case 'abort':
+        return this.#calls.get(message.id)?.controller.abort()
+      case 'ping':
+        return void this.#sendMirror()
+      case 'close':
+        return this.close()
+      default:
+        settle(this.#questions.get(message.id), message)
+        this.#questions.delete(message.id)
+    }
+  }
+
+  async #serve(call: number, name: CallName, input: readonly unknown[]): Promise<unknown> {
+    const controller = new AbortController()
+    const { signal } = controller
+    const isFrequent =
+      name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
+    const back = async (asked: unknown): Promise<unknown> => {
+      // A listener may call `members()`, and must see what the event announced.
+      if (!isFrequent) await this.#sendMirror()
+      if (signal.aborted || this.#isClosed) throw new CallerGone()
+      const question = name === 'watchList' ? forAnotherTab(asked as RangePatch) : asked
+      const answer = { ...Promise.withResolvers(), name }
+      this.#channel.post({ type: 'back', id: ++this.#lastId, call, question })
+      this.#questions.set(this.#lastId, answer)
+      return answer.promise
+    }
+    this.#calls.set(call, { controller, settledKey: settledKeyOf(name, input) })
+    try {
+      return await this.#route.call(name, input, { signal, back })
+    } finally {
+      this.#calls.delete(call)
+      if (!isFrequent) await this.#sendMirror()
+    }
+  }
+
+  /** Once for all events of a step. */
+  #sendMirror(): Promise<void> {
+    this.#mirroring ??= Promise.resolve().then(() => {
+      this.#mirroring = undefined
+      this.#channel.post({ type: 'mirror', mirror: this.#route.mirror })
+    })
+    return this.#mirroring
+  }
+}
+
+/** The key of a write that can be made without its caller. */
+function settledKeyOf(name: CallName, input: readonly unknown[]): Uint8Array | undefined {
+  const [key, , , shown] = input as InputOf<'update'>
+  return name === 'put' || name === 'delete' || (name === 'update' && shown !== undefined)
+    ? key
+    : undefined
+}

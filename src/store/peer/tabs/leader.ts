@@ -1,0 +1,187 @@
+/** The tab that runs the peer, for one term: from getting the lock to losing it. */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { Origin } from '../../../dynamo/ports/origin.ts'
+import { startPeer } from '../service/start.ts'
+import type { PeerPlatform } from '../service/member-code.ts'
+import { observedClock } from '../../engine/runtime/progress.ts'
+import { isForgotten } from '../../engine/runtime/stop-reason.ts'
+import { lastRunRow } from './last-run-row.ts'
+import { LeaderSession } from './leader-session.ts'
+import type { PeerStateCopy, Route } from './route.ts'
+import type { DirectLink } from '../service/direct-link.ts'
+import { callTable } from '../service/call-table.ts'
+import { servingRingOf } from '../../engine/cluster/status.ts'
+
+export interface Term {
+  readonly origin: Origin
+  /** Aborts when the term is over. The storage must refuse everything from then on. */
+  readonly lease: AbortSignal
+  /** Calls are waiting, so the start does not wait for other peers. */
+  readonly isTakeover: boolean
+  /** The id of the tab that leads. */
+  readonly tabId: string
+  /** See `last-run.ts`. */
+  readonly runName: string
+  /** The start of the peer has taken one of many steps. */
+  readonly advanced: () => void
+  /** The peer's code is running at this monotonic time. */
+  readonly running: (nowMs: number) => void
+  /** The database shows that another tab has taken over. */
+  fenced(): void
+  /** The peer has stopped for all tabs, as after `leave`. */
+  ended(isForgotten: boolean): void
+}
+
+export async function lead(platform: PeerPlatform, options: unknown, term: Term): Promise<Leader> {
+  let leader: Leader | undefined = undefined
+  let goodbye = (): void => undefined
+  const onGoodbye: PeerPlatform['onGoodbye'] = say => {
+    goodbye = say
+    return () => leader?.peerStopped()
+  }
+  const clock = observedClock(platform.clock, term.running)
+  const link = await startPeer({ ...platform, clock, onGoodbye }, options, term)
+  leader = new Leader(link, term, goodbye)
+  return leader
+}
+
+export class Leader {
+  readonly link: DirectLink
+  /** For this tab's own calls, and for those of its followers. */
+  readonly route: Route
+  readonly #term: Term
+  readonly #goodbye: () => void
+  readonly #sessions = new Map<string, LeaderSession>()
+  #isResigning = false
+  #lastFollower: PromiseWithResolvers<void> | undefined
+  #saved = ''
+
+  constructor(link: DirectLink, term: Term, goodbye: () => void) {
+    this.link = link
+    this.#term = term
+    this.#goodbye = goodbye
+    this.route = routeOver(link)
+    link.events.addEventListener(
+      'storage:lost',
+      ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced)
+    )
+    this.#save()
+  }
+
+  accept(name: string): void {
+    if (this.#isResigning || this.#sessions.has(name)) return
+    const session = new LeaderSession(this.#term.origin, name, this.route, () => {
+      this.#sessions.delete(name)
+      if (this.#sessions.size === 0) this.#lastFollower?.resolve()
+    })
+    this.#sessions.set(name, session)
+  }
+
+  tick(): void {
+    for (const session of this.#sessions.values()) session.tick()
+    this.#save()
+  }
+
+  sayAlive(): void {
+    for (const session of this.#sessions.values()) session.sayAlive()
+  }
+
+  /** Another tab says that it leads. Only a write shows which of the two the database obeys. */
+  doubt(): void {
+    this.#saved = ''
+    this.#save()
+  }
+
+  peerStopped(): void {
+    if (this.#isResigning) return
+    // Keep the lock until the followers know, or one of them would start the peer again.
+    if (this.#sessions.size > 0) this.#lastFollower = Promise.withResolvers()
+    this.#term.ended(isForgotten(this.link.stopped.snapshot()))
+  }
+
+  /** Sends the followers away and stops the peer. */
+  async stop(): Promise<void> {
+    this.#isResigning = true
+    if (this.#lastFollower !== undefined) await this.#lastFollower.promise
+    for (const session of this.#sessions.values()) session.close()
+    // A storage that was taken over may fail to close, and is no longer ours.
+    await this.link.stop().catch(() => undefined)
+  }
+
+  /**
+   * Ends the term without waiting: the page is going away, or another tab already runs this peer.
+   */
+  abandon(): void {
+    if (!this.#term.lease.aborted) this.#goodbye()
+    this.link.run.network.cut(true)
+    void this.stop()
+  }
+
+  #save(): void {
+    const { link } = this
+    const { seal, storage, tickets } = link.run
+    const version = `${link.replicaId} ${link.ring().digest} ${seal.tag} ${tickets?.changes}`
+    if (version === this.#saved) return
+    const { state } = link.status()
+    if (state === 'stopped' || state === 'storage-lost') return
+    this.#saved = version
+    storage
+      .write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)])
+      .catch((error: unknown) => {
+        // After any other failure, the next page only has to wait for the peer.
+        if (isStoreError(error) && error.code === 'ERR_STORE_LOCKED') this.#term.fenced()
+      })
+  }
+}
+
+function routeOver(link: DirectLink): Route {
+  return {
+    mirror: mirrorOf(link),
+    call: async (name, input, caller) => {
+      const answer: unknown = link.call(name, caller, ...(input as []))
+      if (callTable[name].answer !== 'stream') return answer
+      for await (const item of answer as AsyncIterable<unknown>) {
+        await caller.back(item)
+        if (caller.signal?.aborted === true) break
+      }
+      return undefined
+    }
+  }
+}
+
+/** Each part is computed when it is read. */
+function mirrorOf(link: DirectLink): PeerStateCopy {
+  const sync = link.sync({})
+  return {
+    peerId: link.peerId,
+    get replicaId() {
+      return link.replicaId
+    },
+    get clockLeadMs() {
+      return link.clockLeadMs
+    },
+    get hasRefused() {
+      return link.hasRefused
+    },
+    get status() {
+      return link.status()
+    },
+    get members() {
+      return link.members()
+    },
+    get metrics() {
+      return link.metrics()
+    },
+    get sync() {
+      return sync.snapshot()
+    },
+    get rings() {
+      const { partitions, replicas, members } = link.ring()
+      return {
+        options: { cluster: link.options.cluster, partitions, replicas },
+        next: members,
+        serving: servingRingOf(link.run).members
+      }
+    }
+  }
+}

@@ -1,0 +1,259 @@
+/**
+ * A tab's calls that have no answer yet. Each new leader gets all of them again, in the order in
+ * which they were made.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import {
+  requestBytesInFlightMax,
+  requestsInFlightMax,
+  tombstoneGraceMsMin
+} from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import { tickMs, type Route } from './route.ts'
+import type { AskedCaller } from '../service/service.ts'
+import {
+  callTable,
+  type AnswerOf,
+  type CallerOf,
+  type CallName,
+  type InputOf
+} from '../service/call-table.ts'
+
+/**
+ * How long a call without its own `timeoutMs` waits for a leader, while neither the call nor the
+ * leader's start makes progress. A hanging leader is replaced well within it.
+ */
+export const leaderWaitMs = 30_000
+
+/** The function by which a call reaches its caller. For a stream it takes the items. */
+type BackOf<Name extends CallName> =
+  AnswerOf<Name> extends AsyncIterable<infer Item>
+    ? (item: Item) => Promise<void>
+    : Required<CallerOf<Name>> extends { back: infer Back }
+      ? Back
+      : never
+
+type ResultOf<Name extends CallName> = AnswerOf<Name> extends Promise<infer Result> ? Result : void
+
+interface CallOptions<Back> {
+  readonly signal?: AbortSignal | undefined
+  /** How long the call waits for a leader. */
+  readonly timeoutMs?: number | undefined
+  readonly bytes?: number
+  /** How long its commit may take, during which the leader has nothing to tell. */
+  readonly commitMs?: number
+  /** Makes the caller's function for one attempt. */
+  readonly attempt?: () => Back
+  /**
+   * The write that an attempt may have made; empty if it may have made many. `isLeft` is true if a
+   * leader was left alone with the call.
+   */
+  readonly requestId?: (isLeft: boolean) => string | undefined
+  /** Called before the call is sent again. It may change the input. */
+  readonly beforeResending?: () => void
+  /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
+  readonly showsWrites?: boolean
+}
+
+interface OpenCall extends PromiseWithResolvers<unknown> {
+  readonly name: CallName
+  readonly input: readonly unknown[]
+  readonly options: CallOptions<AskedCaller['back']>
+  attempts: number
+  isLeft?: boolean
+  /** Wall time of the first attempt, or of the last question that a leader has asked in time. */
+  sentMs?: number
+  /** Monotonic time of that question, with the allowance for the commit. */
+  progressMs?: number
+  waitedMs: number
+}
+
+export class OpenCalls {
+  readonly #calls = new Set<OpenCall>()
+  #route: Route | undefined
+  #refusal: StoreError | undefined
+  #isClosed = false
+  #requests = 0
+  #bytes = 0
+  #answeredMs = -Infinity
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** When a request last made progress (`whileAdvancing`). */
+  get progressMs(): number {
+    return [...this.#calls].reduce(
+      (latest, { progressMs = latest }) => Math.max(latest, progressMs),
+      this.#answeredMs
+    )
+  }
+
+  mustBeOpen(): void {
+    if (this.#refusal !== undefined) throw this.#refusal
+  }
+
+  async run<Name extends CallName>(
+    name: Name,
+    input: InputOf<Name>,
+    options: CallOptions<BackOf<Name>> = {}
+  ): Promise<ResultOf<Name>> {
+    const requests = callTable[name].isCounted ? 1 : 0
+    this.mustBeOpen()
+    const { signal, bytes = 0 } = options
+    if (signal?.aborted === true) throw aborted(signal)
+    if (
+      this.#requests + requests > requestsInFlightMax ||
+      this.#bytes + bytes > requestBytesInFlightMax
+    )
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        'This tab has as many requests in flight as it may. Wait for some to finish, then try ' +
+          'again.'
+      )
+    const call: OpenCall = {
+      ...Promise.withResolvers(),
+      name,
+      input,
+      options: options as OpenCall['options'],
+      attempts: 0,
+      waitedMs: 0
+    }
+    const abort = (): void => this.#fail(call, aborted(signal), call.attempts)
+    signal?.addEventListener('abort', abort)
+    this.#calls.add(call)
+    this.#requests += requests
+    this.#bytes += bytes
+    this.#send(call)
+    try {
+      return (await call.promise) as ResultOf<Name>
+    } finally {
+      signal?.removeEventListener('abort', abort)
+      this.#calls.delete(call)
+      this.#requests -= requests
+      this.#bytes -= bytes
+      if (requests > 0) this.#answeredMs = this.#clock.monotonicMs()
+    }
+  }
+
+  linked(route: Route | undefined): void {
+    this.#route = route
+    for (const call of this.#calls) call.isLeft = call.attempts > 0
+    const calls = [...this.#calls]
+    const repeated = calls.filter(
+      call => call.isLeft && call.options.requestId?.(true) !== undefined
+    )
+    // The user edits, and the leader's watch has the edit, but that leader goes before it has
+    // stored it. The first state of the next leader would take the edit off the screen until it is
+    // repeated.
+    const watches = calls.filter(
+      call => repeated.length > 0 && call.isLeft && call.options.showsWrites
+    )
+    for (const call of calls) if (!watches.includes(call)) this.#send(call)
+    if (watches.length === 0) return
+    void Promise.allSettled(repeated.map(({ promise }) => promise)).then(() => {
+      for (const call of watches)
+        if (this.#route === route && this.#calls.has(call)) this.#send(call)
+    })
+  }
+
+  /** A tick passed without a leader that answers. */
+  waited(): void {
+    for (const call of this.#calls) {
+      if (callTable[call.name].isEndless) continue
+      if (call.waitedMs >= (call.options.timeoutMs ?? leaderWaitMs))
+        this.#fail(call, noTab(), call.attempts)
+      call.waitedMs += tickMs
+    }
+  }
+
+  /** The start of the next leader has made progress. */
+  leaderAdvanced(): void {
+    for (const call of this.#calls) if (call.options.timeoutMs === undefined) call.waitedMs = 0
+  }
+
+  /** Refuses new calls, and resolves when the requests under way have settled. */
+  async drain(reason: StoreError): Promise<void> {
+    this.#refusal ??= reason
+    await Promise.allSettled(
+      [...this.#calls].flatMap(({ name, promise }) => (callTable[name].isEndless ? [] : [promise]))
+    )
+  }
+
+  close(reason: StoreError): void {
+    this.#isClosed = true
+    this.linked(undefined)
+    for (const call of this.#calls) this.#fail(call, reason, call.attempts)
+  }
+
+  #send(call: OpenCall): void {
+    const route = this.#route
+    if (route === undefined) return
+    const earlier = call.attempts++
+    call.sentMs ??= this.#clock.wallMs()
+    if (this.#isTooOld(call) && call.options.requestId?.(true) !== undefined)
+      return this.#fail(call, aborted(undefined), earlier)
+    if (earlier > 0) call.options.beforeResending?.()
+    const isCurrent = (): boolean => this.#route === route && this.#calls.has(call)
+    const answer = call.options.attempt?.()
+    const back: AskedCaller['back'] = async question => {
+      const answered = isCurrent() ? await answer?.(question) : undefined
+      // An update that has failed meanwhile must not be written. But a tab that stops leaves its
+      // edits to the peer, also if it runs that peer itself.
+      if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
+      if (call.options.requestId !== undefined) this.#writeAdvanced(call)
+      return answered
+    }
+    route.call(call.name, call.input, { signal: call.options.signal, back }).then(
+      result => isCurrent() && call.resolve(result),
+      (error: unknown) => isCurrent() && this.#fail(call, error, earlier)
+    )
+  }
+
+  /**
+   * A frozen tab may wake after hours. By then the mark and the request id of its write may be
+   * forgotten, and a repetition would undo later writes.
+   */
+  #isTooOld({ sentMs = Infinity }: OpenCall): boolean {
+    return this.#clock.wallMs() - sentMs > tombstoneGraceMsMin
+  }
+
+  /** A leader has asked for a part of the write, and has got it. */
+  #writeAdvanced(call: OpenCall): void {
+    // After a long halt, the question itself may be old.
+    if (!this.#isTooOld(call)) call.sentMs = this.#clock.wallMs()
+    if (call.options.timeoutMs === undefined) call.waitedMs = 0
+    call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)
+  }
+
+  /** An attempt that was never answered may have written, whatever a later one says. */
+  #fail(call: OpenCall, error: unknown, unanswered: number): void {
+    this.#calls.delete(call)
+    const requestId = unanswered > 0 ? call.options.requestId?.(call.isLeft === true) : undefined
+    if (requestId === undefined || !isStoreError(error) || error.outcome !== 'none')
+      return call.reject(error)
+    const message =
+      `${error.message} An unanswered attempt may still become ` +
+      `visible${requestId && '; a retry with details.requestId cannot count twice'}.`
+    call.reject(
+      new StoreError(error.code, message, {
+        outcome: 'indeterminate',
+        details: { ...error.details, requestId },
+        cause: error.cause
+      })
+    )
+  }
+}
+
+function aborted(signal: AbortSignal | undefined): StoreError {
+  return new StoreError('ERR_ABORTED', 'The request was aborted.', { cause: signal?.reason })
+}
+
+export function noTab(): StoreError {
+  return new StoreError(
+    'ERR_NO_TAB',
+    'No tab of this site runs the peer at the moment. Open or reload the site, and try again.'
+  )
+}

@@ -1,0 +1,197 @@
+/**
+ * The link of a tab, whether or not that tab runs the peer. Calls go to whichever tab leads, and
+ * the rest is answered from the mirror.
+ */
+import { createRing, type Ring } from '../../../dynamo/core/ring/ring.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import type { PeerEvents } from '../../api/events.ts'
+import type { MemberInfo } from '../../api/members.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { PeerStatus } from '../../api/status.ts'
+import type { RefusedWrite, SyncState } from '../../api/sync.ts'
+import type { PlanParts } from '../../engine/cluster/change-plan.ts'
+import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
+import type { CheckedScope } from '../../engine/input/call-input.ts'
+import type { CheckedPeerOptions } from '../../engine/input/options.ts'
+import { scopesOf } from '../../sync/outbox/sync-scopes.ts'
+import { live, type Live } from '../../support/live.ts'
+import type { Stopped } from '../../engine/runtime/stop-reason.ts'
+import type { AnswerOf, CallerOf, CallName, InputOf } from '../service/call-table.ts'
+import type { Link } from '../service/link.ts'
+import { carrier } from './carrier.ts'
+import type { Tab } from './tab.ts'
+import type { GroupState } from '../../api/group.ts'
+
+const lookAgainMs = 250
+
+export class TabLink implements Link {
+  readonly options: CheckedPeerOptions
+  readonly clock: Clock
+  readonly random: Random
+  readonly events: PeerEventEmitter
+  readonly stopped: Stopped
+  readonly call: <Name extends CallName>(
+    name: Name,
+    caller: CallerOf<Name>,
+    ...input: InputOf<Name>
+  ) => AnswerOf<Name>
+  readonly #tab: Tab
+  /** The events that the leader sends to this tab. */
+  readonly #listening = new Set<string>()
+  #ring: Ring | undefined
+
+  constructor(tab: Tab) {
+    this.options = tab.options
+    this.clock = tab.clock
+    this.random = tab.platform.random
+    this.events = tab.events
+    this.stopped = tab.stopped
+    this.call = carrier(tab)
+    this.#tab = tab
+  }
+
+  get peerId(): string {
+    return this.#tab.mirror.peerId
+  }
+
+  get clockLeadMs(): number {
+    return this.#tab.mirror.clockLeadMs
+  }
+
+  get hasRefused(): boolean {
+    return this.#tab.mirror.hasRefused
+  }
+
+  get replicaId(): string {
+    return this.#tab.mirror.replicaId
+  }
+
+  attach(peer: Peer): void {
+    this.events.target = peer
+  }
+
+  mustRun(): void {
+    this.#tab.calls.mustBeOpen()
+  }
+
+  listen(name: string): void {
+    // That event must reach tabs without a leader too, so the tab emits it itself.
+    if (this.#listening.has(name) || name === 'storage:forgotten') return
+    this.#listening.add(name)
+    const unheard = new AbortController()
+    const tell = async (detail: unknown): Promise<void> => {
+      this.events.dispatch(new CustomEvent(name, { detail }))
+      if (this.events.hears(name as keyof PeerEvents)) return
+      this.#listening.delete(name)
+      unheard.abort()
+    }
+    this.#tab.unawaited(
+      this.#tab.calls.run('listen', [name], { signal: unheard.signal, attempt: () => tell })
+    )
+  }
+
+  sync(scope: CheckedScope): Live<SyncState> {
+    const tab = this.#tab
+    const scopes = scopesOf(scope)
+    // A tab that has just become the leader has yet to repeat its open writes to its own peer.
+    const asLeader = (state: SyncState): SyncState =>
+      tab.sync.state(scopes) === 'saving' ? 'saving' : state
+    const read = (): SyncState =>
+      tab.direct === undefined
+        ? (tab.sync.state(scopes) ?? tab.mirror.sync)
+        : asLeader(tab.direct.sync(scope).snapshot())
+    let noteRead: ((state: SyncState) => void) | undefined
+    const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
+      let told: SyncState | undefined
+      let cancel: (() => void) | undefined
+      const look = (): void => set(read())
+      // React draws a snapshot that says 'saving'. The peer may never tell of so short a state, and
+      // then it does not tell of its end either.
+      const lookAgain = (state: SyncState): void => {
+        if (tab.direct === undefined || state === told || signal.aborted) return
+        cancel ??= this.clock.schedule(lookAgainMs, () => {
+          cancel = undefined
+          look()
+          lookAgain(read())
+        })
+      }
+      noteRead = lookAgain
+      look()
+      tab.sync.listeners.add(look)
+      signal.addEventListener('abort', () => {
+        tab.sync.listeners.delete(look)
+        cancel?.()
+      })
+      // This call is for the time in which this tab leads.
+      const tell = async (state: SyncState): Promise<void> =>
+        tab.direct === undefined ? undefined : set(asLeader((told = state)))
+      tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
+    }
+    return live<SyncState>('saving', follow, () => {
+      const state = read()
+      noteRead?.(state)
+      return state
+    })
+  }
+
+  refused(): Live<readonly RefusedWrite[]> {
+    return this.#tab.refusedWrites()
+  }
+
+  group(): GroupState | undefined {
+    return this.#tab.direct?.group()
+  }
+
+  stop(): Promise<void> {
+    return this.#tab.stop()
+  }
+
+  status(): PeerStatus {
+    const { mirror, isStopped, direct } = this.#tab
+    return {
+      ...mirror.status,
+      tab: direct === undefined ? 'follower' : 'leader',
+      ...(isStopped && { state: 'stopped' })
+    }
+  }
+
+  members(): readonly MemberInfo[] {
+    return this.#tab.mirror.members
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return this.#tab.mirror.metrics
+  }
+
+  ring(): Ring {
+    const { direct, mirror } = this.#tab
+    if (direct !== undefined) return direct.ring()
+    if (this.#ring?.digest !== mirror.status.ringDigest)
+      this.#ring = createRing(mirror.rings.next, mirror.rings.options)
+    return this.#ring
+  }
+
+  /** A follower does not know the size of each partition, so it takes their mean. */
+  planner(): PlanParts {
+    const { direct, mirror } = this.#tab
+    if (direct !== undefined) return direct.planner()
+    const { members, rings, status } = mirror
+    const [ring, serving] = [this.ring(), createRing(rings.serving, rings.options)]
+    const self = this.peerId as PeerId
+    const index = {
+      keys: status.keys,
+      isComplete: false,
+      sizeOf: () => status.keys / ring.partitionsOf(self).length
+    }
+    const ringPeer = {
+      self,
+      member: { index },
+      view: { all: () => members },
+      ring: () => ring,
+      rings: () => ({ serving })
+    }
+    return { ringPeer, cluster: this.options.cluster, bytes: status.storage.bytes }
+  }
+}

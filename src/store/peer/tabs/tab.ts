@@ -1,0 +1,400 @@
+/**
+ * One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open
+ * calls and the early reads.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, type StoreError } from '../../../dynamo/core/errors.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Origin } from '../../../dynamo/ports/origin.ts'
+import type { Random } from '../../../dynamo/ports/random.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { startWaitMs } from '../../engine/access/ask-in-time.ts'
+import type { RefusedWrite } from '../../api/sync.ts'
+import type { CheckedPeerOptions } from '../../engine/input/options.ts'
+import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
+import type { StoredRows } from '../../sync/local/stored-view.ts'
+import { refusedWrites } from '../../sync/outbox/refused-writes.ts'
+import type { Live } from '../../support/live.ts'
+import {
+  forgottenError,
+  stoppedError,
+  StopReason,
+  type Stopped
+} from '../../engine/runtime/stop-reason.ts'
+import { EarlyReads, type EarlyParts } from './early-reads.ts'
+import { Election } from './election.ts'
+import { FollowedSync } from './followed-sync.ts'
+import { HeadStart } from './head-start.ts'
+import { readLastRun } from './last-run.ts'
+import type { Leader, Term } from './leader.ts'
+import { tickMs, type Route, type PeerStateCopy } from './route.ts'
+import { leaderWaitMs, noTab, OpenCalls } from './open-calls.ts'
+import { offerTickets } from './ticket-offer.ts'
+import { observedClock, whileAdvancing } from '../../engine/runtime/progress.ts'
+import { atMost, pause } from '../../engine/runtime/wait.ts'
+import type { Link } from '../service/link.ts'
+
+/** How long `stop` waits for calls that make no progress. */
+const drainMs = 2000
+/** How long a read waits for the peer's code before it answers from the database. */
+const loadWaitMs = 250
+/** How often a start asks a leader whose storage is lost. */
+const reopenWaitMs = 100
+
+type Lead = (term: Term) => Promise<Leader>
+
+export interface TabPlatform {
+  /** Name of the database and of its lock. */
+  readonly name: string
+  readonly version: string
+  readonly origin: Origin
+  readonly clock: Clock
+  readonly random: Random
+  readonly rows: StoredRows
+  readonly loadOutbox: EarlyParts['loadOutbox']
+  /**
+   * Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often
+   * to run one.
+   */
+  readonly load: (() => Promise<Lead>) | undefined
+  /**
+   * True if `load` probably needs no download. It then waits for the first rows, because it also runs
+   * the script. A download begins at once, since a first visit has nothing to show without it.
+   */
+  readonly hasScriptsAtHand?: boolean
+  /** Asks the browser to keep the site's data. `undefined` in a worker, which cannot ask. */
+  readonly persist?: (() => Promise<void>) | undefined
+  /**
+   * Reports when the user hides the page, or begins to leave or reload it, and it can still write.
+   * Returns a function that unsubscribes.
+   */
+  readonly onLeaving?: (leaving: () => void) => () => void
+  /**
+   * Reports when the page is frozen or left, and when it is back. Returns a function that ends the
+   * platform.
+   */
+  onLifecycle(away: () => void, back: () => void): () => void
+}
+
+export class Tab {
+  readonly id: string
+  readonly calls: OpenCalls
+  /** For the code behind this tab's calls. While that reads it, the tab counts as alive. */
+  readonly clock: Clock
+  readonly events = new PeerEventEmitter()
+  readonly headStart: HeadStart
+  readonly sync = new FollowedSync()
+  readonly platform: TabPlatform
+  readonly options: CheckedPeerOptions
+  /** Addresses that this tab wants every leader to join by. */
+  join: readonly string[]
+  readonly #election: Election
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #runName: string
+  readonly #release: () => void
+  readonly #stopReason = new StopReason()
+  #source: { readonly mirror: PeerStateCopy } | undefined
+  readonly #firstLink = Promise.withResolvers<undefined>()
+  #early: Promise<EarlyReads | undefined> | undefined
+  #loading: Promise<Lead> | undefined
+  readonly #isSlow = Promise.withResolvers<boolean>()
+  #cancelLoadWait: (() => void) | undefined
+  /** Aborts when the leader that this tab follows is gone. */
+  #following: AbortController | undefined
+  #refusedWrites: Live<readonly RefusedWrite[]> | undefined
+  #wasLinked = false
+  #lonelyTicks = 0
+  #stopping: Promise<void> | undefined
+
+  constructor(platform: TabPlatform, options: CheckedPeerOptions) {
+    this.id = toHex(platform.random.bytes(8))
+    this.platform = platform
+    this.headStart = new HeadStart(platform.clock)
+    this.calls = new OpenCalls(platform.clock)
+    this.options = options
+    this.join = options.join
+    this.#runName = digest([platform.version, options])
+    const { load } = platform
+    this.#election = new Election({
+      ...platform,
+      fingerprints: fingerprintsOf(options),
+      lead:
+        load &&
+        (async term => {
+          if (platform.hasScriptsAtHand === true) {
+            this.#cancelLoadWait?.()
+            await this.headStart.wait()
+            this.#beginLoadWait()
+          }
+          const lead = await this.#load(load)
+          await this.headStart.wait()
+          if (this.#source !== undefined) await this.#mustBeStored()
+          return lead({
+            ...term,
+            origin: platform.origin,
+            isTakeover: this.#wasLinked,
+            tabId: this.id,
+            runName: this.#runName
+          })
+        }),
+      linked: route => this.#linked(route),
+      starting: () => void (this.#early ??= this.#startEarly()),
+      advanced: () => this.calls.leaderAdvanced(),
+      waited: () => this.#waited(),
+      failed: error => void this.#failed(error),
+      refused: error => this.#refused(error),
+      ended: isForgotten => void (isForgotten ? this.forgotten() : this.stop())
+    })
+    this.clock = observedClock(platform.clock, this.#election.running)
+    this.#release = platform.onLifecycle(
+      () => this.#election.withdraw(),
+      () => this.#election.enter()
+    )
+  }
+
+  /** Resolves when there is a mirror: the leader's, or that of the last run. */
+  start(): Promise<void> {
+    const { ticket } = this.options
+    // As the first call, it reaches each leader before any `renewTicket` of this tab does.
+    if (typeof ticket === 'function') this.unawaited(offerTickets(this, ticket))
+    this.#election.enter()
+    this.#beginLoadWait()
+    return this.#ready.promise
+  }
+
+  get mirror(): PeerStateCopy {
+    return this.#source?.mirror as PeerStateCopy
+  }
+
+  /** The direct link to the peer, while this tab runs it. */
+  get direct(): Link | undefined {
+    return this.#election.leader?.link
+  }
+
+  get stopped(): Stopped {
+    return this.#stopReason.live
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping !== undefined
+  }
+
+  /** True until this tab first reaches the peer. */
+  get isEarly(): boolean {
+    return !this.#wasLinked && !this.isStopped
+  }
+
+  /** Each leader begins with all refused writes. */
+  refusedWrites(): Live<readonly RefusedWrite[]> {
+    return (this.#refusedWrites ??= refusedWrites({
+      follow: back => this.calls.run('refused', [], { attempt: () => back }),
+      decide: (id, decision) => this.calls.run('decideRefused', [id, decision])
+    }))
+  }
+
+  /** Reads from the database; `undefined` if the peer has to answer. */
+  async readEarly<Result>(
+    read: (reads: EarlyReads) => Promise<Result | undefined>
+  ): Promise<Result | undefined> {
+    const reads = this.isEarly ? await this.#early : undefined
+    // The read may wait for a script, and must not keep its caller from a peer that is there by
+    // then.
+    return reads && Promise.race([this.headStart.during(read(reads)), this.#firstLink.promise])
+  }
+
+  /**
+   * True if the peer's code is slow to arrive. Otherwise a read had better wait and ask the owners.
+   */
+  isLoadingSlowly(): Promise<boolean> {
+    this.headStart.end()
+    return this.#isSlow.promise
+  }
+
+  /** Reports the failure of a call that nobody awaits. */
+  unawaited(call: Promise<unknown>): void {
+    call.catch((error: unknown) => this.#report(error))
+  }
+
+  #report(error: unknown): void {
+    if (!isStoreError(error) || error.code === 'ERR_ABORTED' || this.isStopped) return
+    this.options.logger.warn(error.message, { code: error.code })
+    this.events.emit('error', { code: error.code, message: error.message, outcome: error.outcome })
+  }
+
+  stop(reason = stoppedError()): Promise<void> {
+    this.#stopping ??= this.#stop(reason)
+    this.#stopReason.set(reason)
+    return this.#stopping
+  }
+
+  /** The peer's data is deleted, so this tab stops. */
+  forgotten(): Promise<void> {
+    const isNews = !this.isStopped
+    const stopping = this.stop(forgottenError())
+    if (isNews) this.events.emit('storage:forgotten', { location: this.platform.name })
+    return stopping
+  }
+
+  /**
+   * A tab that was frozen or in the back-forward cache has missed `forget`. It must not create the
+   * database again.
+   */
+  async #mustBeStored(): Promise<void> {
+    const rows = await this.platform.rows
+      .read([metaKey('seed'), metaKey('cluster')])
+      .catch(() => undefined)
+    if (rows === undefined || rows.some(Boolean)) return
+    void this.forgotten()
+    throw forgottenError()
+  }
+
+  async #stop(reason: StoreError): Promise<void> {
+    this.headStart.end()
+    this.#isSlow.resolve(false)
+    const { calls, platform } = this
+    const drained = whileAdvancing(
+      platform.clock,
+      drainMs,
+      calls.drain(reason),
+      () => calls.progressMs
+    )
+    await this.#election.stop(drained.then(() => this.calls.close(reason)))
+    this.#release()
+    this.#ready.reject(reason)
+  }
+
+  #beginLoadWait(): void {
+    this.#cancelLoadWait = this.platform.clock.schedule(loadWaitMs, () =>
+      this.#isSlow.resolve(true)
+    )
+  }
+
+  #load(load: () => Promise<Lead>): Promise<Lead> {
+    this.#loading ??= load()
+    this.#loading.then(
+      () => this.#isSlow.resolve(false),
+      () => (this.#loading = undefined)
+    )
+    return this.#loading
+  }
+
+  #linked(route: Route | undefined): void {
+    const before = this.#source?.mirror
+    // The next user has started a new peer meanwhile, which must not get this tab's calls.
+    if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId)
+      return void this.forgotten()
+    // The mirror of a peer that has resigned would say that it is stopped.
+    this.#source = route ?? (before && { mirror: { ...before } })
+    if (route !== undefined && before?.status.networkCut === true)
+      this.direct?.call('cutNetwork', {}, true)
+    this.#following?.abort()
+    // Before the calls are repeated, or the last leader's 'saving' would hide their answers.
+    if (this.direct !== undefined) this.sync.forget()
+    this.calls.linked(route)
+    if (route === undefined) return
+    if (this.direct === undefined) this.#follow()
+    // Followers fetch the code too, so that a takeover is quick and works offline.
+    const { load, clock, persist } = this.platform
+    if (!this.#wasLinked && load !== undefined)
+      clock.schedule(tickMs / 2, () => void this.#load(load))
+    if (!this.#wasLinked && persist !== undefined)
+      this.unawaited(this.calls.run('offerToPersist', [], { attempt: () => persist }))
+    this.#wasLinked = true
+    this.headStart.end()
+    this.#firstLink.resolve(undefined)
+    this.#isSlow.resolve(false)
+    Promise.all([this.#join(), this.#tryTicket()]).then(
+      () => this.#ready.resolve(),
+      (error: unknown) => {
+        if (before === undefined && isStoreError(error)) this.#refused(error)
+      }
+    )
+    // Events were missed while there was no route.
+    const self = route.mirror.members.find(member => member.self)
+    if (self !== undefined) this.events.emit('members:changed', self)
+  }
+
+  /**
+   * Snapshots must be right from the first on. These calls are answered before the join, for which
+   * the start waits.
+   */
+  #follow(): void {
+    this.#following = new AbortController()
+    this.unawaited(this.sync.follow(this.calls, this.#following.signal))
+    this.refusedWrites()
+  }
+
+  /** This tab may have a login that the leader lacks. Its first calls need those grants. */
+  async #tryTicket(): Promise<void> {
+    if (typeof this.options.ticket !== 'function' || this.direct !== undefined) return
+    const trying = this.calls.run('tryTicket', [this.id])
+    this.unawaited(trying)
+    await atMost(this.platform.clock, startWaitMs, Promise.allSettled([trying]))
+  }
+
+  /**
+   * The leader may be reopening a storage that was lost. That takes a moment, so it does not fail
+   * the start.
+   */
+  async #join(): Promise<void> {
+    for (let waitedMs = 0; ; waitedMs += reopenWaitMs) {
+      try {
+        return await this.calls.run('join', [this.join])
+      } catch (error) {
+        if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED' || waitedMs >= leaderWaitMs)
+          throw error
+      }
+      await pause(this.platform.clock, reopenWaitMs)
+    }
+  }
+
+  async #startEarly(): Promise<EarlyReads | undefined> {
+    const run = this.isEarly
+      ? await this.headStart.during(readLastRun(this.platform.rows, this.#runName))
+      : undefined
+    if (run === undefined) this.headStart.end()
+    if (run === undefined || !this.isEarly) return undefined
+    this.#source = run
+    this.#ready.resolve()
+    return new EarlyReads(this.platform, run)
+  }
+
+  #waited(): void {
+    this.calls.waited()
+    if (this.platform.load !== undefined || this.#source !== undefined) return
+    // A service worker would wait for ever.
+    const check = (isFree: boolean): void =>
+      !isFree && ++this.#lonelyTicks * tickMs < leaderWaitMs ? undefined : this.#refused(noTab())
+    const { origin, name } = this.platform
+    origin.requestLock(name, 'give up', check).ended.catch(() => this.#refused(noTab()))
+  }
+
+  async #failed(error: StoreError): Promise<void> {
+    // A database that does not open never answers the early read either.
+    if (error.code !== 'ERR_IDB_CONNECTION_LOST') await this.#early
+    if (this.#source !== undefined && error.retryable) this.#report(error)
+    else this.#refused(error)
+  }
+
+  #refused(error: StoreError): void {
+    this.#report(error)
+    void this.stop(error)
+  }
+}
+
+/**
+ * One for each secret or authority, so that tabs still share during a rotation. Secrets are too
+ * strong to be guessed from a hash.
+ */
+function fingerprintsOf(options: CheckedPeerOptions): readonly string[] {
+  const { cluster, isLocalOnly, partitions, replicas, r, w, durable } = options
+  const keys = [...options.secrets, ...options.authorities]
+  return (keys.length > 0 ? keys : ['']).map(key =>
+    digest([cluster, key, isLocalOnly, partitions, replicas, r, w, durable])
+  )
+}
+
+function digest(value: unknown): string {
+  return toHex(sha256(new TextEncoder().encode(JSON.stringify(value))).subarray(0, 8))
+}

@@ -1,0 +1,82 @@
+/**
+ * Where actions are stored, and which of these keys a device may touch. The names begin with `@`,
+ * so that no grant for an app's own data covers them by accident.
+ */
+import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { utf8 } from './text.ts'
+import { userInKey, userOfKey } from './user-name.ts'
+
+/** The collection of the inboxes, and the room in which the back ends meet. */
+export const actionsName = '@actions'
+/** Devices and back ends must agree on these, so their number cannot change. */
+export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
+export const answersGroup = 'answers'
+export const begunList = '@actions:begun'
+export const stuckList = '@actions:stuck'
+/** How the names of background jobs and hooks begin in that list. A user's `@` is escaped. */
+export const jobSenderPrefix = '@job:'
+/** While this key has a value, back ends begin nothing. The value says who has paused them. */
+export const pauseKey = '@actions:paused'
+export const pausedBy = { operator: 'operator', restore: 'restore' } as const
+
+/** The one action by which pages change teams. */
+export const teamsActionName = '@teams'
+
+/** A sender, as `user:peerId`. The user is escaped, because a grant ends at `:` and at `/`. */
+export function senderOf(user: string, peerId: string): string {
+  const escaped = userInKey(user)
+  if (typeof peerId !== 'string' || !/^\w{1,128}$/.test(peerId))
+    throw new StoreError('ERR_OPTIONS', 'That is no peer id. Pass the peerId of the device.')
+  return `${escaped}:${peerId}`
+}
+
+/** The reverse of `senderOf`, or `undefined` for a text that it cannot have made. */
+export function partsOfSender(sender: string): { user: string; peerId: string } | undefined {
+  const [escaped = '', peerId = ''] = sender.split(':')
+  try {
+    const user = userOfKey(escaped) ?? ''
+    return senderOf(user, peerId) === sender ? { user, peerId } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export function inboxGroupOf(sender: string): string {
+  return inboxGroups[crc32(utf8(sender)) % inboxGroups.length] as string
+}
+
+export const inboxList = (group: string): string => `${actionsName}:${group}`
+export const answersList = (sender: string): string => `${actionsName}:${answersGroup}:${sender}`
+/** `action` is `sender:id`, which is unique in the cluster. */
+export const decisionKey = (action: string): string => `@actions:decision:${action}`
+export const keptClaimsKey = (action: string): string => `@actions:kept:${action}`
+/** `claimHash` stands for the claim's name, which would make the key too long. */
+export const releaseKey = (action: string, claimHash: string): string =>
+  `@actions:released:${action}:${claimHash}`
+export const crashNotesKey = (action: string): string => `@actions:deciding:${action}`
+export const stepKey = (action: string, stepHash: string): string =>
+  `@actions:step:${action}:${stepHash}`
+export const claimKey = (name: string): string => `@actions:claim:${name}`
+
+/** How the keys and lists begin that record what `apply` has done: steps, released claims and answers. */
+export const doneWorkPrefixes: readonly string[] = [
+  '@actions:step:',
+  '@actions:released:',
+  '@actions:answers:'
+]
+
+interface Grant {
+  readonly prefix: string | readonly string[]
+  readonly exact?: true
+  readonly read: true
+  readonly write?: true
+}
+
+/** A device writes one entry, and so the key of that entry proves who has sent its actions. */
+export function grantsOfSender(sender: string): readonly Grant[] {
+  return [
+    { prefix: [inboxList(inboxGroupOf(sender)), sender], exact: true, read: true, write: true },
+    { prefix: answersList(sender), read: true }
+  ]
+}

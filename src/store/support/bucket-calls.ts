@@ -1,0 +1,137 @@
+/** The deadlines, the retries and the concurrency of all calls to a bucket or to a backup folder. */
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { Slots } from './slots.ts'
+import { backoffMs, pause, realSurroundings, type Surroundings } from './surroundings.ts'
+
+export interface Attempt {
+  /** Aborts at the deadline. */
+  readonly signal: AbortSignal
+  readonly isLast: boolean
+  /** Restarts the deadline, because a part of the answer has arrived. */
+  readonly progressed: () => void
+}
+
+export interface CallSize {
+  readonly sentBytes?: number
+  /** Is added to each deadline, for work that the bucket does in silence. */
+  readonly extraMs?: number
+}
+
+/** A stalled request is repeated while an action still waits for it, which is for five seconds. */
+const firstDeadlineMs = 2000
+/** The deadline of each attempt, as a multiple of the first. */
+const deadlineFactors = [1, 2, 4, 15] as const
+const factorMax = Math.max(...deadlineFactors)
+export const silenceMsMax: number = firstDeadlineMs * factorMax
+/** The last attempt so succeeds on a link of 20 kB/s. */
+const bytesPerMs = 300
+const requestsAtOnce = 32
+/** The pauses of a throttled call add up to over a second, since R2 takes one write a second to a key. */
+const backoffs = {
+  broken: { firstMs: 50, longestMs: 1000 },
+  throttled: { firstMs: 400, longestMs: 2000 }
+} as const
+
+/** A failure that the next attempt may not have. */
+export function transientError(
+  message: string,
+  transient: keyof typeof backoffs,
+  cause?: unknown
+): StoreError {
+  return new StoreError('ERR_IO', message, { cause, details: { transient } })
+}
+
+export const isTransient = (error: unknown): error is StoreError =>
+  isStoreError(error) && error.details['transient'] !== undefined
+
+export class BucketCalls {
+  readonly #slots: Slots
+  readonly #surroundings: Surroundings
+  readonly #attempts = new Set<AbortController>()
+  #isClosed = false
+  #answers = 0
+  /** Follows the latest response times, so that a slow bucket does not get each request twice. */
+  #factorMin = 1
+
+  constructor(
+    slots: Slots = new Slots(requestsAtOnce),
+    surroundings: Surroundings = realSurroundings
+  ) {
+    this.#slots = slots
+    this.#surroundings = surroundings
+  }
+
+  /** Repeats `call` after its deadline and after a `transientError`, so it must be idempotent. */
+  async run<Result>(
+    call: (attempt: Attempt) => Promise<Result>,
+    size: CallSize = {}
+  ): Promise<Result> {
+    for (let number = 1; !this.#isClosed; number++) {
+      try {
+        return await this.#attempt(call, size, number)
+      } catch (error) {
+        if (!isTransient(error) || number === deadlineFactors.length) throw error
+        const backoff = backoffs[error.details['transient'] as keyof typeof backoffs]
+        const pauseMs = backoffMs(this.#surroundings, number, backoff)
+        await pause(this.#surroundings, pauseMs, new AbortController().signal)
+      }
+    }
+    throw closedError()
+  }
+
+  /** Ends all calls, so that no retry writes after a stop or keeps the process alive. */
+  close(): void {
+    this.#isClosed = true
+    for (const attempt of this.#attempts) attempt.abort(closedError())
+  }
+
+  async #attempt<Result>(
+    call: (attempt: Attempt) => Promise<Result>,
+    { sentBytes = 0, extraMs = 0 }: CallSize,
+    number: number
+  ): Promise<Result> {
+    const [surroundings, controller] = [this.#surroundings, new AbortController()]
+    const { signal } = controller
+    const usualMs = firstDeadlineMs + sentBytes / bytesPerMs
+    const factor = Math.max(deadlineFactors[number - 1] ?? factorMax, this.#factorMin)
+    const deadlineMs = Math.ceil(usualMs * factor + extraMs)
+    let isQueued = true
+    let cancelDeadline: (() => void) | undefined
+    const progressed = (): void => {
+      const answers = this.#answers
+      cancelDeadline?.()
+      if (signal.aborted) return
+      cancelDeadline = surroundings.schedule(deadlineMs, () => {
+        // A queue that moves is no outage.
+        if (isQueued && answers !== this.#answers) progressed()
+        else controller.abort(silenceError(deadlineMs))
+      })
+    }
+    const aborted = Promise.withResolvers<never>()
+    signal.addEventListener('abort', () => aborted.reject(signal.reason))
+    this.#attempts.add(controller)
+    progressed()
+    // A call that ignores its signal, as one to a hanging disk does, keeps its slot until it ends.
+    const answered = this.#slots.run(async () => {
+      const startMs = surroundings.monotonicMs()
+      isQueued = false
+      progressed()
+      const result = await call({ signal, progressed, isLast: number === deadlineFactors.length })
+      const needed = (2 * (surroundings.monotonicMs() - startMs - extraMs)) / usualMs
+      this.#factorMin = Math.min(Math.max(needed, this.#factorMin * 0.9), factorMax)
+      this.#answers++
+      return result
+    }, signal)
+    try {
+      return await Promise.race([aborted.promise, answered])
+    } finally {
+      cancelDeadline?.()
+      this.#attempts.delete(controller)
+    }
+  }
+}
+
+export const silenceError = (waitedMs: number): StoreError =>
+  transientError(`The storage has not answered in ${Math.round(waitedMs / 1000)} seconds`, 'broken')
+
+const closedError = (): StoreError => new StoreError('ERR_CLOSED', 'The backup has stopped.')

@@ -1,0 +1,110 @@
+/** Values that change, in the form that UI frameworks subscribe to. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+
+/**
+ * A Svelte store, a source for `from` of Solid 1, and the two arguments of React's
+ * `useSyncExternalStore`.
+ */
+export interface Live<Value> {
+  /**
+   * Calls `listener` now and after every change. Returns a function that unsubscribes. Nothing is
+   * read while nobody is subscribed.
+   *
+   * @example const stop = items.live().subscribe(({ entries }) => render(entries))
+   */
+  readonly subscribe: (listener: (value: Value) => void) => () => void
+  /**
+   * The latest value: the same object until it changes.
+   *
+   * @example const { entries } = list.snapshot()
+   */
+  readonly snapshot: () => Value
+}
+
+export function mustBeListener(listener: unknown): void {
+  if (typeof listener !== 'function')
+    throw new StoreError('ERR_OPTIONS', 'subscribe needs a function.')
+}
+
+/**
+ * Runs `follow` from the first subscriber on. Its signal aborts when the last one has gone.
+ *
+ * With `read`, a snapshot is computed on demand, and can be ahead of what the listeners have heard.
+ * React may so draw `'saving'` between two `set('on the server')`. The second one is then no
+ * repetition, and without it the screen would say `'saving'` for good.
+ */
+export function live<Value>(
+  first: Value,
+  follow: (set: (value: Value) => void, signal: AbortSignal) => void,
+  read?: () => Value
+): Live<Value> {
+  const listeners = new Set<() => Promise<void>>()
+  let current = first
+  let hasShownOther = false
+  let following: AbortController | undefined
+  return {
+    snapshot: () => {
+      const value = read === undefined ? current : read()
+      hasShownOther ||= value !== current
+      return value
+    },
+    subscribe: listener => {
+      mustBeListener(listener)
+      if (following === undefined) {
+        following = new AbortController()
+        const { signal } = following
+        follow(value => {
+          if (signal.aborted || (value === current && !hasShownOther)) return
+          hasShownOther = false
+          current = value
+          for (const tell of listeners) void tell()
+        }, signal)
+      }
+      // Async, so that a listener's exception is reported by the platform and stops no other
+      // listener.
+      const tell = async (): Promise<void> => listener(current)
+      listeners.add(tell)
+      void tell()
+      return () => {
+        if (!listeners.delete(tell) || listeners.size > 0) return
+        following?.abort()
+        following = undefined
+      }
+    }
+  }
+}
+
+/** A live value that its owner sets, whether or not anybody is subscribed. */
+export interface Cell<Value> extends Live<Value> {
+  readonly set: (value: Value) => void
+}
+
+export function cell<Value>(first: Value): Cell<Value> {
+  let current = first
+  let tell: ((value: Value) => void) | undefined
+  const { subscribe } = live(first, set => (tell = set)(current))
+  return {
+    subscribe,
+    snapshot: () => current,
+    set: value => {
+      current = value
+      tell?.(value)
+    }
+  }
+}
+
+/** Resolves as soon as the condition holds for the live value, or the signal has aborted. */
+export function until<Value>(
+  source: Live<Value>,
+  holds: (value: Value) => boolean,
+  signal: AbortSignal
+): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const end = (): void => resolve()
+  const unsubscribe = source.subscribe(value => (holds(value) || signal.aborted) && end())
+  signal.addEventListener('abort', end)
+  return promise.finally(() => {
+    signal.removeEventListener('abort', end)
+    unsubscribe()
+  })
+}

@@ -1,0 +1,74 @@
+/**
+ * Keys that say when a backup was last restored, and how far back that went. A backup lacks the later
+ * changes of users' rights, so what was given out before the restore must end.
+ */
+import { restoresToldMax, spareCopyMsMin } from '../../dynamo/core/limits.ts'
+
+const key = '@restored'
+/** Release 0.5.0 writes only the first key, so this one counts while both name the same time. */
+const detailsKey = '@restored-from'
+
+interface Marked {
+  get(key: string, options: object): Promise<{ readonly texts: readonly (string | undefined)[] }>
+  update(key: string, change: () => string): Promise<unknown>
+}
+
+/** Times are milliseconds since 1970, and 0 for never or unknown. */
+export interface RestoreMark {
+  readonly atMs: number
+  /** The servers have all that they had acknowledged before this time. */
+  readonly backupAtMs: number
+  /**
+   * What the last restores have lost: a backup's time, its restore's, the next backup's, and so on,
+   * up to the last backup's. A device lists its writes of those spans that it may no longer read.
+   */
+  readonly lostSpansMs?: readonly number[]
+  /** The last restore that may have undone changes of teams. */
+  readonly rolledBackAtMs: number
+}
+
+export interface RestoredBackup {
+  /** When the backup began, or the moment of the stream's last piece. */
+  readonly backupAtMs?: number | undefined
+  /** True for the end of a stream, which has each withdrawal. So open invitations stay valid. */
+  readonly isEndOfStream?: boolean | undefined
+}
+
+export async function markRestored(
+  peer: Marked,
+  { backupAtMs = 0, isEndOfStream = false }: RestoredBackup = {}
+): Promise<void> {
+  const [last, atMs] = [await lastRestore(peer), Date.now()]
+  // A device that has been away since before the last restore hears only of this one.
+  const isSoonAfter = last.backupAtMs > 0 && atMs - last.atMs < spareCopyMsMin
+  const earlier = isSoonAfter ? [...(last.lostSpansMs ?? [last.backupAtMs]), last.atMs] : []
+  const mark: RestoreMark = {
+    atMs,
+    backupAtMs: Math.floor(isSoonAfter ? Math.min(last.backupAtMs, backupAtMs) : backupAtMs),
+    lostSpansMs: [...earlier.slice(-2 * (restoresToldMax - 1)), Math.floor(backupAtMs)],
+    rolledBackAtMs: isEndOfStream ? last.rolledBackAtMs : atMs
+  }
+  await peer.update(detailsKey, () => JSON.stringify({ format: 1, ...mark }))
+  await peer.update(key, () => String(atMs))
+}
+
+/** Milliseconds since 1970, and 0 if there has been no restore. */
+export async function restoredAtMs(
+  peer: Pick<Marked, 'get'>,
+  quorum: object = {}
+): Promise<number> {
+  const { texts } = await peer.get(key, quorum)
+  return Math.max(0, ...texts.map(text => Number(text) || 0))
+}
+
+export async function lastRestore(
+  peer: Pick<Marked, 'get'>,
+  quorum: object = {}
+): Promise<RestoreMark> {
+  const atMs = await restoredAtMs(peer, quorum)
+  const texts = atMs > 0 ? (await peer.get(detailsKey, quorum)).texts : []
+  const text = texts.find(each => each?.startsWith(`{"format":1,"atMs":${atMs},`))
+  return text === undefined
+    ? { atMs, backupAtMs: 0, rolledBackAtMs: atMs }
+    : (JSON.parse(text) as RestoreMark)
+}

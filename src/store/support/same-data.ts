@@ -1,0 +1,38 @@
+/**
+ * Compares two decoded values. An own edit is decoded again when it is stored and when it is
+ * acknowledged, which must not redraw its row.
+ */
+import { jsonDepthMax } from '../../dynamo/core/limits.ts'
+
+/**
+ * True for equal trees of arrays and plain objects. Anything else that a codec may give is equal
+ * only to itself.
+ */
+export function isSameData(a: unknown, b: unknown): boolean {
+  const seen = new Set<object>()
+  const isSame = (left: unknown, right: unknown, depth: number): boolean => {
+    if (Object.is(left, right)) return true
+    if (!isPlain(left) || !isPlain(right) || depth > jsonDepthMax || seen.has(left)) return false
+    seen.add(left)
+    const [names, others] = [Reflect.ownKeys(left), Reflect.ownKeys(right)]
+    return (
+      Array.isArray(left) === Array.isArray(right) &&
+      names.length === others.length &&
+      names.every(
+        (name, index) =>
+          name === others[index] &&
+          isSame(Reflect.get(left, name), Reflect.get(right, name), depth + 1)
+      )
+    )
+  }
+  return isSame(a, b, 0)
+}
+
+function isPlain(value: unknown): value is object {
+  return (
+    Array.isArray(value) ||
+    (typeof value === 'object' &&
+      value !== null &&
+      Object.getPrototypeOf(value) === Object.prototype)
+  )
+}

@@ -1,0 +1,36 @@
+/** The name of a user, which sessions, actions and files all store. */
+import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { textOf, utf8, utf8Bytes } from './text.ts'
+
+/** OpenID Connect allows a subject of 255 bytes, which names a user only beside its issuer. */
+export const userBytesMax = 512
+/** Escaping can triple a name, so a longer one would not fit a key. */
+const escapedBytesMax = 200
+
+/** @throws `ERR_OPTIONS` */
+export function mustBeUser(user: unknown): void {
+  const bytes = typeof user === 'string' && user.isWellFormed() ? utf8Bytes(user) : 0
+  if (bytes > 0 && bytes <= userBytesMax) return
+  const advice = bytes > 0 ? ` This one has ${bytes}. Name the user by an id, or by a hash.` : ''
+  throw new StoreError('ERR_OPTIONS', `A user must be a text of 1..${userBytesMax} bytes.${advice}`)
+}
+
+/** A user as a part of a key. It has neither `:` nor `/`, at which a grant ends. */
+export function userInKey(user: string): string {
+  mustBeUser(user)
+  return utf8Bytes(user) > escapedBytesMax
+    ? `=${toBase64Url(utf8(user))}`
+    : encodeURIComponent(user)
+}
+
+/** The reverse of `userInKey`, or `undefined` for a text that it cannot have made. */
+export function userOfKey(part: string): string | undefined {
+  try {
+    const bytes = part.startsWith('=') ? fromBase64Url(part.slice(1)) : undefined
+    const user = bytes === undefined ? decodeURIComponent(part) : textOf(bytes)
+    return user !== undefined && userInKey(user) === part ? user : undefined
+  } catch {
+    return undefined
+  }
+}

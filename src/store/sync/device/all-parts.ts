@@ -1,0 +1,86 @@
+/** The parts of all tabs, as the running peer asks them during one sign-out. */
+import { assert, isStoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import { atMost } from '../../engine/runtime/wait.ts'
+import type { AskParts, PartCount } from './tab-parts.ts'
+
+/** A tab that takes longer to count may have work, and so stands in the way of the sign-out. */
+const answerMsMax = 2000
+
+export class AllParts {
+  /** The latest counts. A part that several tabs share is there once. */
+  counts: readonly PartCount[] = []
+  /** True if all tabs had verified their recent work before these counts were taken. */
+  isVerified = false
+  readonly #tabs: ReadonlySet<AskParts>
+  readonly #clock: Clock
+  /** The tabs that have not answered their last question. They get no further one meanwhile. */
+  readonly #silent = new Set<AskParts>()
+  readonly #verifying = new Set<AskParts>()
+
+  constructor(tabs: ReadonlySet<AskParts>, clock: Clock) {
+    this.#tabs = tabs
+    this.#clock = clock
+  }
+
+  /** True if no part has work that could still be sent now. */
+  get isAtRest(): boolean {
+    return this.counts.every(
+      ({ unsent, state }) => unsent === 0 || state === 'waiting for the network'
+    )
+  }
+
+  verify(): void {
+    for (const ask of this.#tabs) {
+      const over = (): boolean => this.#verifying.delete(ask)
+      this.#verifying.add(ask)
+      void ask('verify').then(over, over)
+    }
+  }
+
+  async count(): Promise<void> {
+    this.isVerified = this.#verifying.size === 0
+    const answers = await Promise.all([...this.#tabs].map(ask => this.#countOf(ask)))
+    const byName = new Map<unknown, PartCount>()
+    // A tab may not have heard of another's latest work yet, so the highest count is taken.
+    for (const count of answers.flat().toSorted((a, b) => piecesOf(a) - piecesOf(b)))
+      byName.set(count.name === undefined ? count : `${count.kind} ${count.name}`, count)
+    this.counts = [...byName.values()]
+  }
+
+  async erase(isForced: boolean): Promise<void> {
+    const hasWork = this.counts.some(count => piecesOf(count) > 0)
+    assert(isForced || !hasWork, 'a sign-out deletes unsent work only by force')
+    for (const ask of this.#tabs) {
+      if (this.#silent.has(ask)) continue
+      await ask(isForced ? 'erase by force' : 'erase').catch((error: unknown) => {
+        // A tab's offer is aborted when it has no parts any more, or has to connect again.
+        const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'
+        if (!(error instanceof CallerGone) && !isAborted) throw error
+      })
+    }
+  }
+
+  async #countOf(ask: AskParts): Promise<readonly PartCount[]> {
+    if (this.#silent.has(ask)) return [silentTab]
+    this.#silent.add(ask)
+    const answer = ask('count')
+      .catch(() => (this.#tabs.has(ask) ? [silentTab] : []))
+      .finally(() => this.#silent.delete(ask))
+    return (await atMost(this.#clock, answerMsMax, answer)) ?? [silentTab]
+  }
+}
+
+const silentTab: PartCount = {
+  kind: 'silentTab',
+  name: '',
+  key: undefined,
+  state: 'waiting for the network',
+  unsent: 1,
+  refused: 0
+}
+
+export function piecesOf({ unsent, refused }: PartCount): number {
+  return unsent + refused
+}

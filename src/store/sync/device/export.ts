@@ -1,0 +1,187 @@
+/**
+ * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
+ * so no restore can reuse an identity or a counter.
+ */
+import { backupBlockBytes, backupBlockCopiesMax } from '../../../dynamo/core/limits.ts'
+import { nextStamp } from '../../../dynamo/core/versions/causal-context.ts'
+import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { missingParts } from '../../../dynamo/core/versions/record-parts.ts'
+import { recordBytesGuess } from '../../../dynamo/core/versions/record-writing.ts'
+import {
+  emptyRecord,
+  type StoredRecord,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { valueRowsOf, withStoredValues } from '../../../dynamo/protocol/replica/value-rows.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import { decodeKept } from '../local/kept-rows.ts'
+import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import type { KeptCopies } from '../local/kept-copies.ts'
+import { backupDot } from '../../../dynamo/core/versions/client-dots.ts'
+import type { OutboxEntry } from '../outbox/entry.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { Storage, StorageRow } from '../../../dynamo/ports/storage.ts'
+import { revocationKey, revocationRow } from '../../../dynamo/protocol/access/revocations.ts'
+import { gravesIn } from '../../../dynamo/protocol/replica/grave-rows.ts'
+
+/** See `replica-backup.ts`. A client has no replica. */
+type OfReplica = (run: Run) => AsyncIterable<BackupEntry>
+
+export async function* exportBackup(
+  run: Run,
+  kept: KeptCopies,
+  outbox: Outbox,
+  ofReplica: OfReplica | undefined
+): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  const { protocol, options, clock, events } = run
+  const writer = new BackupWriter()
+  await kept.load()
+  const copies = protocol.keys + kept.size + outbox.entries.undelivered().length
+  // A closed peer has missed deletes already, so its backup is stale from the start.
+  const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
+  yield writer.head({
+    cluster: options.cluster,
+    wallMs: Math.max(Math.floor(clock.wallMs()), 0),
+    clusterMs,
+    copies
+  })
+  yield* stateBlocks(run.storage, writer)
+  let [copiesDone, bytes] = [0, 0]
+  const block: BackupEntry[] = []
+  for await (const entry of entriesOf(run, kept, outbox, ofReplica)) {
+    copiesDone += copiesIn([entry])
+    bytes += recordBytesGuess(entry.record)
+    if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
+    bytes = 0
+    yield writer.block(block.splice(0))
+    events.emit('backup:progress', {
+      direction: 'export',
+      copiesDone,
+      copies: Math.max(copies, copiesDone + 1)
+    })
+    // Lets requests run between blocks, however fast the storage and the reader are.
+    await pause(clock, 0)
+  }
+  if (block.length > 0) yield writer.block(block)
+  events.emit('backup:progress', { direction: 'export', copiesDone, copies: copiesDone })
+  yield writer.block([])
+}
+
+async function* entriesOf(
+  run: Run,
+  kept: KeptCopies,
+  outbox: Outbox,
+  ofReplica: OfReplica | undefined
+): AsyncGenerator<BackupEntry> {
+  const { storage } = run
+  // The outbox goes first, so a write that is delivered meanwhile is not missed.
+  yield* unsentEntries(run, outbox)
+  yield* ofReplica?.(run) ?? []
+  await kept.written()
+  for await (const { key, value } of intactRows(
+    storage,
+    { prefix: prefixes.kept },
+    () => undefined
+  )) {
+    const record = decodeKept(value)?.record ?? emptyRecord
+    if (record.siblings.length > 0) yield* partsOf(run, keyOfRow(key), record, 'kept')
+  }
+}
+
+/**
+ * A key's entries are taken when its turn comes, because a later write may have replaced the one
+ * that was there at the start.
+ */
+async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
+  const { entries } = outbox
+  const names = [...new Set(entries.undelivered().map(({ name }) => name))]
+  const deliveredBefore = new Set(entries.at.delivered.entries.values())
+  for (let from = 0; from < names.length; from += backupBlockCopiesMax) {
+    const batch = names.slice(from, from + backupBlockCopiesMax)
+    const noted = outbox.backedUp(batch)
+    const unsent = batch
+      .flatMap(name => entries.of(name))
+      .filter(entry => !deliveredBefore.has(entry))
+    const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
+    // The next run must know every dot that a backup has.
+    await noted
+    for (const { key, record } of copies) yield* partsOf(run, key, record, 'unsent')
+  }
+}
+
+function recordOf({ protocol }: Run, entry: OutboxEntry): WholeRecord {
+  if (entry.receipt !== undefined) return entry.recordWith(entry.receipt)
+  const dot = backupDot(protocol.peerId, entry.request)
+  return entry.recordWith({
+    dot,
+    stamp: nextStamp(entry.seen.context),
+    wallTime: hybridTime(entry.madeAtMs, [])
+  })
+}
+
+/** Returns false if a value is no longer stored. */
+export async function* partsOf(
+  { protocol, storage }: Run,
+  key: Uint8Array,
+  copy: StoredRecord,
+  kind: BackupEntry['kind']
+): AsyncGenerator<BackupEntry, boolean> {
+  for (const [index, { record, hasValues }] of missingParts(
+    copy,
+    emptyRecord,
+    protocol.partBytesMax,
+    Infinity
+  ).entries()) {
+    const rows = hasValues ? valueRowsOf(key, record) : []
+    const values = rows.length === 0 ? [] : await storage.read(rows)
+    if (values.includes(undefined)) return false
+    yield {
+      key,
+      record: hasValues ? withStoredValues(record, values) : record,
+      kind,
+      isContinued: index > 0
+    }
+  }
+  return true
+}
+
+/**
+ * The blocks of a backup that hold no copies: the revocations, and then the graves. They come
+ * first, so they count for all copies.
+ */
+async function* stateBlocks(
+  storage: Storage,
+  writer: BackupWriter
+): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  for await (const rows of blocksOf(storage, revocationKey())) {
+    const revocations = rows.flatMap(({ value }) => revocationRow.decode(value) ?? [])
+    if (revocations.length > 0) yield writer.block([], { revocations })
+  }
+  for await (const rows of blocksOf(storage, prefixes.grave)) {
+    const graves = gravesIn(rows)
+    if (graves.length > 0) yield writer.block([], { graves })
+  }
+}
+
+/** A damaged row is left out. Other members have the same, and so do their backups. */
+async function* blocksOf(
+  storage: Storage,
+  prefix: Uint8Array
+): AsyncGenerator<readonly StorageRow[]> {
+  const rows: StorageRow[] = []
+  let bytes = 0
+  for await (const { key, value } of intactRows(storage, { prefix }, () => undefined)) {
+    bytes += value.length
+    if (
+      rows.push({ key: key.slice(), value: value.slice() }) < backupBlockCopiesMax &&
+      bytes < backupBlockBytes
+    )
+      continue
+    bytes = 0
+    yield rows.splice(0)
+  }
+  yield rows
+}

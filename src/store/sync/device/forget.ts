@@ -1,0 +1,245 @@
+/**
+ * Deletes a device's data, but no work that is only there. It has two phases: the peer and all its
+ * parts count, and only then do all delete.
+ *
+ * A connected peer first leaves, which hands everything over. That may not finish in time, and a
+ * device may be offline. So what decides is the count of unsent keys, taken when the run has ended
+ * and no write can follow.
+ */
+import { scanPageRows } from '../../../dynamo/core/limits.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { prefixes, spareKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import type { ForgetResult } from '../../api/device.ts'
+import { ringOf } from '../../engine/cluster/status.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import { unsentKeys } from '../local/unsent.ts'
+import type { CheckedForgetting } from '../../engine/input/call-input.ts'
+import { AllParts, piecesOf } from './all-parts.ts'
+import type { AskParts } from './tab-parts.ts'
+import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
+
+const lookEveryMs = 50
+/**
+ * How long batches and clears prolong the wait once the calls before `forget` have ended. One may
+ * have waited in its tab behind those. But an app that saves every second would never let it end.
+ */
+const laterCallsMs = 60_000
+
+/** A running peer whose data is to be deleted. */
+export interface Forgetting extends CountedPeer {
+  /** Asks each tab that has added a part. */
+  readonly tabsWithParts: ReadonlySet<AskParts>
+  /** Throws once the run is over. */
+  mustRun(): void
+  /** Resolves when the peer has left. */
+  leave(): Promise<void>
+  /**
+   * Ends the run, and calls `decide` while the storage is still open. Then the peer stops, or runs
+   * again if `decide` threw.
+   */
+  end(decide: () => Promise<void>): Promise<void>
+}
+
+/**
+ * What closed tabs have left on this device. It is deleted together with the peer's own data, or
+ * not at all.
+ */
+export interface LeftBehind {
+  readonly peers: readonly Forgetting[]
+  /** The open storages on which no peer starts. */
+  readonly storages: readonly Storage[]
+  /** The storages without a peer that may have unsent writes. Each counts as one key. */
+  readonly inDoubt: number
+}
+
+export const nothingLeft: LeftBehind = { peers: [], storages: [], inDoubt: 0 }
+
+export async function forgetDevice(
+  own: Forgetting,
+  left: LeftBehind,
+  checked: CheckedForgetting
+): Promise<ForgetResult> {
+  const { isForced, isCheckOnly } = checked
+  const peers = [own, ...left.peers]
+  const doomed = peers.map(({ run }) => run.protocol.peerId)
+  const parts = new AllParts(own.tabsWithParts, own.run.clock)
+  let givenUp = 0
+  const check = (): void => {
+    const work = new UnsentWork({
+      own,
+      others: left.peers,
+      inDoubt: left.inDoubt,
+      parts: parts.counts
+    })
+    givenUp = work.total
+    if (givenUp > 0 && !isForced) throw work.error
+  }
+  const { until, isLate, untilFlushed } = waitingFor(own, peers, parts, checked.timeoutMs)
+  const deliveries = peers.map(peer => deliver(peer, isLate))
+  parts.verify()
+  const isDelivered = (): boolean =>
+    deliveries.every(isOver => isOver()) && parts.isAtRest && (parts.isVerified || isLate())
+  await until(isDelivered)
+  // If a server is lost before its backup has the last edits, only this device can send them again.
+  const writers = peers.filter(({ outbox }) => outbox.entries.at.delivered.size > 0)
+  if (writers.length > 0 && isDelivered()) {
+    await untilFlushed(writers.map(({ run }) => run.protocol.flushBackups()))
+    await until(isDelivered)
+  }
+  // Leaving delivers neither an outbox nor a part, so the peers stay if that will stop the call.
+  const isBlocked =
+    !isForced &&
+    (left.inDoubt > 0 ||
+      own.sync.underWay().length > 0 ||
+      peers.some(({ outbox }) => outbox.entries.undelivered().length > 0) ||
+      sum(parts.counts, piecesOf) > 0)
+  if (isCheckOnly) {
+    // A connected member hands the copies of its replica over when it leaves.
+    if (isBlocked || isForced || !isOnline(own)) check()
+    return { givenUp }
+  }
+  const leaving = new Set<Forgetting>()
+  const leave = (peer: Forgetting): void => {
+    const over = (): boolean => leaving.delete(peer)
+    leaving.add(peer)
+    void peer.leave().then(over, over)
+  }
+  for (const peer of left.peers) if (!isBlocked && isOnline(peer)) leave(peer)
+  // If all owners leave at once, any of them may be left with the copies. That must be the peer
+  // that runs on after a failure.
+  const mayLeave = (): boolean =>
+    leaving.size === 0 || ringOf(own.run).members.some(({ peerId }) => !doomed.includes(peerId))
+  await until(mayLeave)
+  const isLeaving = !isBlocked && isOnline(own) && (isForced || mayLeave())
+  if (isLeaving) leave(own)
+  await until(() => leaving.size === 0)
+  // A peer that has not begun to leave can go on without a restart.
+  if (!isLeaving) check()
+  await endAll(peers, async () => {
+    // The end has waited for the calls under way, such as the `send` of an action.
+    await parts.count()
+    check()
+    await parts.erase(isForced)
+    for (const storage of left.storages) await erase(storage)
+  })
+  return { givenUp }
+}
+
+/**
+ * Calls `decide` when all runs have ended. The first peer's data is deleted last, so that it can
+ * try again after any failure.
+ */
+async function endAll(
+  [peer, ...others]: readonly Forgetting[],
+  decide: () => Promise<void>
+): Promise<void> {
+  if (peer === undefined) return decide()
+  peer.mustRun()
+  await peer.end(async () => {
+    await endAll(others, decide)
+    await erase(peer.run.storage)
+  })
+}
+
+interface Waiting {
+  /** Waits until the condition holds or the time is over. The parts have just been counted then. */
+  readonly until: (isSo: () => boolean) => Promise<void>
+  /**
+   * True in the second half of the time. Acknowledged work counts as safe unless the servers say
+   * otherwise. If they are silent, leaving still needs some of the time.
+   */
+  readonly isLate: () => boolean
+  /** Each flush ends by itself. It may take half of what is left of a caller's time. */
+  readonly untilFlushed: (flushes: readonly (() => boolean)[]) => Promise<void>
+}
+
+/**
+ * Without a time of the caller's, the time begins anew whenever some work has been delivered, and
+ * whenever a batch or a clear has taken a step, which may add to the work.
+ */
+function waitingFor(
+  own: Forgetting,
+  peers: readonly Forgetting[],
+  parts: AllParts,
+  givenMs: number | undefined
+): Waiting {
+  const { calls, clock, options } = own.run
+  const timeoutMs = givenMs ?? options.timeoutMs
+  let untilMs = clock.monotonicMs() + timeoutMs
+  let fewestUnsent = Infinity
+  let { steps } = calls
+  const hasEarlierCalls = own.sync.stillUnderWay()
+  let stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
+  const look = async (): Promise<void> => {
+    await parts.count()
+    own.mustRun()
+    if (hasEarlierCalls()) stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
+    if (calls.steps > steps && clock.monotonicMs() < stepsCountUntilMs) fewestUnsent = Infinity
+    steps = calls.steps
+    const unsent =
+      own.sync.underWay().length +
+      sum(peers, ({ outbox }) => outbox.entries.at.waiting.size + outbox.entries.at.held.size) +
+      sum(parts.counts, part => part.unsent)
+    if (givenMs === undefined && unsent < fewestUnsent) untilMs = clock.monotonicMs() + timeoutMs
+    fewestUnsent = Math.min(fewestUnsent, unsent)
+  }
+  return {
+    until: async isSo => {
+      for (await look(); !isSo() && clock.monotonicMs() < untilMs; await look())
+        await pause(clock, lookEveryMs)
+    },
+    untilFlushed: async flushes => {
+      const leftMs = untilMs - clock.monotonicMs()
+      const endMs = givenMs === undefined ? Infinity : untilMs - leftMs / 2
+      while (!flushes.every(isOver => isOver()) && clock.monotonicMs() < endMs) {
+        await pause(clock, lookEveryMs)
+        for (const peer of peers) peer.mustRun()
+      }
+      if (givenMs === undefined) untilMs = clock.monotonicMs() + leftMs
+    },
+    isLate: () => clock.monotonicMs() >= untilMs - timeoutMs / 2
+  }
+}
+
+/**
+ * Asks after the writes that the owners may have lost. Returns a check that there is nothing more
+ * to wait for before leaving.
+ */
+function deliver(peer: Forgetting, isLate: () => boolean): () => boolean {
+  const { run, outbox, sync } = peer
+  const { connectivity } = run
+  const isAnswered = outbox.verifyDelivered()
+  // A peer that has just started is on its own long before its first dial can have failed. One that
+  // expects nobody reaches itself.
+  const staysAlone = (): boolean =>
+    connectivity.isOnItsOwn && (connectivity.isOffline || connectivity.isReaching)
+  return () =>
+    outbox.isDelivered &&
+    sync.underWay().length === 0 &&
+    (isOnline(peer) ? isLate() || isAnswered() : staysAlone() && unsentKeys(run) === 0)
+}
+
+function isOnline({ run }: Forgetting): boolean {
+  return run.connectivity.isOnline && run.protocol.knowsMembers
+}
+
+function erase(storage: Storage): Promise<void> {
+  return storage.erase?.() ?? deleteRows(storage)
+}
+
+/**
+ * The identity goes first: after a crash the remaining rows must not pass for the whole replica.
+ */
+async function deleteRows(storage: Storage): Promise<void> {
+  // Empties LevelDB's log. A value that reached a table together with its delete would stay in that
+  // file.
+  await storage.reclaim?.(undefined, 1)
+  const batch: StorageOperation[] = []
+  const remove = (key: Uint8Array): number => batch.push({ type: 'delete', key })
+  for (const prefix of [prefixes.meta, spareKey(''), new Uint8Array(0)])
+    for await (const { key } of intactRows(storage, { prefix }, remove))
+      if (remove(key) >= scanPageRows) await storage.write(batch.splice(0))
+  await storage.write(batch)
+  await storage.reclaim?.(undefined, scanPageRows)
+}

@@ -1,0 +1,121 @@
+/**
+ * Reads a backup into the cluster. Each copy is merged here with a hint for every other owner, and
+ * hinted handoff does the rest. No dot is minted, so whatever superseded a value since still
+ * supersedes it. So does a delete that was reaped, while the owners have its grave: see
+ * `ImportOptions.stale`.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { transferHintsMax } from '../../../dynamo/core/limits.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { copiesIn, type BackupEntry, type BackupHead } from './backup-format.ts'
+import { readBackup } from './backup-reader.ts'
+import type { BackupSource, ImportOptions, ImportResult } from '../../api/device.ts'
+import type { MemberRun, Run } from '../../engine/driver/run.ts'
+import {
+  gravesDelivered,
+  restoreGraves,
+  restoreRevocations,
+  unburied
+} from '../../engine/driver/backed-up-state.ts'
+import { delivered, mergeAll } from '../../engine/driver/foreign-copies.ts'
+import type { Requests } from '../requests/requests.ts'
+import { RestorePause } from './restore-pause.ts'
+
+export async function importBackup(
+  parts: MemberRun,
+  requests: Requests,
+  source: BackupSource,
+  { stale, signal }: ImportOptions
+): Promise<ImportResult> {
+  let [copies, skipped] = [0, 0]
+  let hasBegun = false
+  const pause = new RestorePause(parts, requests)
+  let isOld: boolean | undefined
+  const tell = (total: number): void =>
+    parts.events.emit('backup:progress', {
+      direction: 'import',
+      copiesDone: copies + skipped,
+      copies: total
+    })
+  const merge = async (entries: readonly BackupEntry[]): Promise<void> =>
+    mergeAll(parts, stale === 'restore' ? await unburied(parts, entries, signal) : entries, signal)
+  try {
+    for await (const { head, entries, revocations, graves } of readBackup(source)) {
+      isOld ??= checkHead(parts, head, stale)
+      await restoreRevocations(parts, revocations, signal)
+      await restoreGraves(parts, graves, signal)
+      hasBegun ||= revocations.length + graves.length > 0
+      const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
+      copies += copiesIn(taken)
+      skipped += copiesIn(entries) - copiesIn(taken)
+      await merge(await pause.before(taken))
+      tell(Math.max(head.copies, copies + skipped + 1))
+      await delivered(parts, transferHintsMax, signal)
+    }
+  } catch (error) {
+    if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
+    const paused = pause.isSet
+      ? ' Actions wait until then, or until `dynamesh actions resume`.'
+      : ''
+    const message = `${error.message} A part of the backup may have been merged; importing it again is safe.${paused}`
+    throw new StoreError(error.code, message, {
+      outcome: 'indeterminate',
+      details: error.details,
+      cause: error
+    })
+  }
+  await delivered(parts, 0, signal)
+  const inboxes = pause.takeInboxes()
+  if (inboxes.length > 0) {
+    await merge(inboxes)
+    await delivered(parts, 0, signal)
+  }
+  await gravesDelivered(parts, signal)
+  await pause.end()
+  tell(copies + skipped)
+  return { copies, skipped }
+}
+
+/** The same margin as for a peer that was away; see `absence.ts`. */
+function isStale({ protocol }: Run, ageMs: number): boolean {
+  return ageMs > (protocol.tombstoneGraceMs * 7) / 8
+}
+
+/**
+ * True for an old backup. The wall clock counts too: cluster time stops on a peer that is offline,
+ * and restarts in a rebuilt cluster.
+ */
+function checkHead(
+  parts: Run,
+  { cluster, wallMs, clusterMs }: BackupHead,
+  stale: ImportOptions['stale']
+): boolean {
+  if (cluster !== parts.options.cluster)
+    throw new StoreError(
+      'ERR_STORE_CLUSTER',
+      `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`
+    )
+  const ageMs = Math.max(parts.clock.wallMs() - wallMs, parts.protocol.clusterMs - clusterMs)
+  if (stale !== undefined || !isStale(parts, ageMs)) return isStale(parts, ageMs)
+  const message =
+    'The backup is so old that values which were deleted since could come back. ' +
+    "Say stale: 'restore' to accept that, or stale: 'skip' to take only its unsent writes."
+  throw new StoreError('ERR_BACKUP_STALE', message, { details: { ageMs } })
+}
+
+/**
+ * A kept copy may be of any age. But if its values are young, any delete of them is younger, and
+ * has not been reaped.
+ */
+function withoutStale(
+  parts: Run,
+  entries: readonly BackupEntry[],
+  isOld: boolean
+): readonly BackupEntry[] {
+  const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean =>
+    !isStale(parts, parts.clock.wallMs() - wallTimeMs(wallTime))
+  return entries.filter(
+    ({ kind, record }) =>
+      kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung)))
+  )
+}

@@ -1,0 +1,46 @@
+/** The entries of a backup (`export.ts`) that come from a member's replica. */
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes,
+  rowKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import type { BackupEntry } from './backup-format.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { mayBeUnsent } from '../local/unsent.ts'
+import { partsOf } from './export.ts'
+
+/** A damaged replica fails the export: a backup must not lack a key in silence. */
+export async function* replicaBackup(run: Run): AsyncGenerator<BackupEntry> {
+  const { storage, protocol } = run
+  const damaged = (key: Uint8Array): never => {
+    protocol.damaged(key)
+    throw damagedCopy()
+  }
+  for await (const { key, value } of intactRows(storage, { prefix: prefixes.row }, damaged))
+    yield* replicaEntries(run, keyOfRow(key), value)
+}
+
+/** A large value may be superseded before it is read. Then the newer copy follows. */
+async function* replicaEntries(
+  run: Run,
+  key: Uint8Array,
+  row: Uint8Array
+): AsyncGenerator<BackupEntry> {
+  if (yield* partsOf(run, key, decodeRow(row).record, mayBeUnsent(run, key) ? 'unsent' : 'replica'))
+    return
+  const [newer] = await run.storage.read([rowKey(key)])
+  if (newer === undefined) return
+  if (equalBytes(newer, row)) throw damagedCopy()
+  yield* replicaEntries(run, key, newer)
+}
+
+function damagedCopy(): StoreError {
+  return new StoreError(
+    'ERR_RECORD_CORRUPT',
+    'A stored copy is damaged. Export again once the other owners have repaired it.'
+  )
+}

@@ -1,0 +1,102 @@
+/** The parts that one tab has added, and that tab's answers to the running peer. */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { awaited, type Foundings } from '../../support/awaited.ts'
+import { cell, until, type Live } from '../../support/live.ts'
+import type { DevicePart, PartWork } from '../../api/parts.ts'
+
+/** A sign-out asks the first four. The last is answered when the work of that kind is through. */
+export type PartsQuestion =
+  | 'verify'
+  | 'count'
+  | 'erase'
+  | 'erase by force'
+  | { readonly sent: string }
+
+/** The work of one part, in a form that can cross to another tab. */
+export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'> {
+  readonly kind: string
+  readonly name: string | undefined
+  /** By {@link toMapKey}. */
+  readonly key: string | undefined
+}
+
+/** Every answer has the counts. */
+export type AskParts = (question: PartsQuestion) => Promise<readonly PartCount[]>
+
+/** Lets the running peer ask this tab until the signal aborts. */
+type Offer = (caller: { back: AskParts; signal: AbortSignal }) => Promise<void>
+
+export class TabParts {
+  readonly #added = cell<readonly DevicePart[]>([])
+  readonly live: Live<readonly DevicePart[]> = this.#added
+  readonly #offer: Offer
+  #offering: AbortController | undefined
+
+  constructor(offer: Offer) {
+    this.#offer = offer
+  }
+
+  get #parts(): readonly DevicePart[] {
+    return this.#added.snapshot()
+  }
+
+  add(part: DevicePart): () => void {
+    if (typeof part?.kind !== 'string' || typeof part.work?.snapshot !== 'function')
+      throw new StoreError('ERR_OPTIONS', 'A part needs a kind, and its work as a live value.')
+    this.#set([...this.#parts, part])
+    return () => this.#set(this.#parts.filter(other => other !== part))
+  }
+
+  #set(parts: readonly DevicePart[]): void {
+    if (parts.length === 0) {
+      this.#offering?.abort()
+      this.#offering = undefined
+    } else if (this.#offering === undefined) {
+      const { signal } = (this.#offering = new AbortController())
+      // The call fails only when it is aborted or the peer stops.
+      this.#offer({ back: this.#answer, signal }).catch(() => undefined)
+    }
+    this.#added.set(parts)
+  }
+
+  /** After a reload, an app may open its files late, and the answer waits for that. */
+  async #sent(kind: string): Promise<void> {
+    const signal = this.#offering?.signal ?? AbortSignal.abort()
+    if (kind.startsWith(awaited.founding))
+      return this.#founded(kind.slice(awaited.founding.length), signal)
+    if (kind.startsWith(awaited.inTab)) {
+      const own = this.#parts.filter(part => awaited.inTab + part.kind === kind)
+      const busy = own.filter(({ name, work }) => name === undefined && work.snapshot().unsent > 0)
+      return void (await Promise.allSettled(busy.map(async each => each.sent?.(signal))))
+    }
+    const ofKind = (): readonly DevicePart[] => this.#parts.filter(part => part.kind === kind)
+    await until(this.#added, () => ofKind().length > 0, signal)
+    const parts = ofKind()
+    const ends = await Promise.allSettled(parts.map(async part => part.sent?.(signal)))
+    // An app may close its files in the moment in which they say that all is sent.
+    const isThrough = ({ work }: DevicePart, at: number): boolean =>
+      (ends[at]?.status === 'fulfilled' && !signal.aborted) || work.snapshot().unsent === 0
+    if (parts.length === 0 || !parts.every(isThrough))
+      throw new StoreError('ERR_ABORTED', `This tab cannot tell whether each ${kind} is sent.`)
+  }
+
+  async #founded(id: string, signal: AbortSignal): Promise<void> {
+    const actions = this.#parts.find((part): part is DevicePart & Foundings => 'founded' in part)
+    if (actions === undefined) throw new StoreError('ERR_ABORTED', 'This tab has no actions.')
+    await actions.founded(id, signal)
+  }
+
+  readonly #answer: AskParts = async question => {
+    if (typeof question === 'object') await this.#sent(question.sent)
+    // Work that cannot be verified counts as delivered, as a write does.
+    else if (question === 'verify')
+      await Promise.allSettled(this.#parts.map(async part => part.verify?.()))
+    else if (question !== 'count')
+      for (const part of this.#parts) await part.erase?.(question === 'erase by force')
+    return this.#parts.map(({ kind, name, work }) => {
+      const { state, unsent, refused, key } = work.snapshot()
+      return { kind, name, state, unsent, refused, key: key && toMapKey(key) }
+    })
+  }
+}

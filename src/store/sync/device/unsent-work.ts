@@ -1,0 +1,123 @@
+/** Counts the work that a sign-out would lose, and tells the application what is in the way. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { counted } from '../../../dynamo/core/text/counted.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { unsentKeys } from '../local/unsent.ts'
+import type { OutboxEntry } from '../outbox/entry.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { SyncStates } from '../outbox/sync-state.ts'
+import { piecesOf } from './all-parts.ts'
+import type { PartCount } from './tab-parts.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
+
+export interface CountedPeer {
+  readonly run: Run
+  readonly outbox: Outbox
+  /** A batch first reads all its keys, and only then enters the outbox. */
+  readonly sync: Pick<SyncStates, 'underWay' | 'stillUnderWay'>
+}
+
+/** All that a sign-out deletes. */
+export interface Doomed {
+  readonly own: CountedPeer
+  /** The peers of closed tabs. */
+  readonly others: readonly CountedPeer[]
+  /** The storages without a peer that may have unsent writes. Each counts as one key. */
+  readonly inDoubt: number
+  readonly parts: readonly PartCount[]
+}
+
+export class UnsentWork {
+  /** The keys and the pieces of all parts. */
+  readonly total: number
+  readonly #doomed: Doomed
+  readonly #parts: readonly PartCount[]
+  /** Forty actions are one write, which is counted as those forty. */
+  readonly #keysOfParts: ReadonlySet<string | undefined>
+  readonly #ownKeys: number
+  readonly #keys: number
+
+  constructor(doomed: Doomed) {
+    const { own, others, inDoubt } = doomed
+    this.#doomed = doomed
+    this.#parts = doomed.parts.filter(part => piecesOf(part) > 0)
+    this.#keysOfParts = new Set(this.#parts.map(({ key }) => key))
+    const peerIds = [own, ...others].map(({ run }) => run.protocol.peerId)
+    this.#ownKeys = this.#keysAtRisk(own, peerIds)
+    this.#keys = sum(others, peer => this.#keysAtRisk(peer, peerIds)) + this.#ownKeys + inDoubt
+    this.total = this.#keys + sum(this.#parts, piecesOf)
+  }
+
+  get error(): StoreError {
+    const { own, others } = this.#doomed
+    const { total } = this
+    const refusedWrites = sum([own, ...others], peer => this.#refusedOf(peer).length)
+    const refused = refusedWrites + sum(this.#parts, part => part.refused)
+    const details: Record<string, number> = { total, keys: total, refused, writes: this.#keys }
+    for (const part of this.#parts)
+      details[`${part.kind}s`] = (details[`${part.kind}s`] ?? 0) + piecesOf(part)
+    const saving =
+      this.#keys > this.#ownKeys
+        ? 'Some are of closed tabs, which export() leaves out. You can'
+        : this.#keys === total
+          ? 'You can also save them with export(), or'
+          : 'You can'
+    const message =
+      `Nothing was deleted: this device may have the only copy of some work (${total}). ` +
+      `${this.#reasons().join(' ')} ${saving} give them up with force: true.`
+    return new StoreError('ERR_UNSENT_WRITES', message, { details })
+  }
+
+  /** Each kind needs another remedy. */
+  #reasons(): readonly string[] {
+    const { own, others, inDoubt } = this.#doomed
+    const reasons: string[] = []
+    const ownRefused = this.#refusedOf(own).length
+    if (ownRefused > 0)
+      reasons.push(
+        `The owners have refused ${counted(ownRefused, 'write')}, and waiting does not help: ` +
+          'retry or discard those (peer.refused()).'
+      )
+    if (inDoubt > 0 || others.some(peer => this.#refusedOf(peer).length > 0))
+      reasons.push(
+        'A closed tab has left writes that were refused or cannot be sent, and waiting does not help.'
+      )
+    for (const { kind, unsent, refused } of this.#parts) {
+      if (unsent > 0) reasons.push(`Not on the server yet: ${counted(unsent, kind)}.`)
+      if (refused > 0) reasons.push(`Refused, so retry or discard: ${counted(refused, kind)}.`)
+    }
+    const peers = [own, ...others]
+    const refusedKeys = sum(peers, peer => new Set(this.#refusedOf(peer).map(nameOf)).size)
+    if (this.#keys > refusedKeys + inDoubt || peers.some(({ outbox }) => !outbox.isDelivered))
+      reasons.push(adviceFor(own.run))
+    return reasons
+  }
+
+  #keysAtRisk({ run, outbox, sync }: CountedPeer, peerIds: readonly PeerId[]): number {
+    const names = new Set([...outbox.entries.undelivered().map(nameOf), ...sync.underWay()])
+    const inOutbox = [...names].filter(name => !this.#keysOfParts.has(name)).length
+    return inOutbox + unsentKeys(run, names, peerIds)
+  }
+
+  #refusedOf({ outbox }: CountedPeer): readonly OutboxEntry[] {
+    return [...outbox.entries.at.refused.entries.values()].filter(
+      ({ name }) => !this.#keysOfParts.has(name)
+    )
+  }
+}
+
+function adviceFor({ options, connectivity }: Run): string {
+  if (isFullyReplicated(options))
+    return 'No member has taken over its data: try again when another member is online.'
+  return connectivity.isReaching
+    ? 'No server has taken the unsent ones yet, although this device is connected: ' +
+        'try again with a longer timeoutMs.'
+    : 'No server can be reached: try again when this device is online.'
+}
+
+const nameOf = ({ name }: OutboxEntry): string => name
+
+export function sum<Item>(items: readonly Item[], numberOf: (item: Item) => number): number {
+  return items.reduce((total, item) => total + numberOf(item), 0)
+}

@@ -1,0 +1,78 @@
+/**
+ * What a reader of a list's feed gets inside the running peer. `README.md` says why it can be
+ * trusted.
+ */
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+
+/** The state of one item at the owner. */
+export interface FeedItem {
+  /** The whole key: list and item. */
+  readonly key: Uint8Array
+  /**
+   * With all its values, dots and its context, so it can be written with. A lone sibling may lack
+   * superseded writes, which owners need: hand such a record to a replica only if it may be the
+   * last copy. It is `emptyRecord` for an item whose tombstone has been reaped.
+   */
+  readonly record: WholeRecord
+  /** True when the item has no value. */
+  readonly isDeleted: boolean
+}
+
+/** Some changed items, or none: an empty page tells that the cursor or `isCurrent` has changed. */
+export interface FeedPage {
+  /**
+   * Each item at most once. They are states, not history: after a change of owner, one may be older
+   * than what the reader has.
+   */
+  readonly items: readonly FeedItem[]
+  /** Where to resume once this page is applied, also in the middle of a reset. */
+  readonly cursor: Uint8Array
+  /**
+   * The whole list begins with this page, in key order and without deleted items. What it does not
+   * name is gone.
+   */
+  readonly reset: boolean
+  /**
+   * The item up to which a reset has listed the list. It is `undefined` outside a reset, and in the
+   * page that ends one.
+   */
+  readonly last: Uint8Array | undefined
+  /**
+   * True when the reader has now caught up with an owner that will tell it of further changes. It
+   * holds until a page says otherwise.
+   */
+  readonly isCurrent: boolean
+  /**
+   * The owner's sum of `checkOf` over the whole list (`dynamo/protocol/feed/list-sums.ts`), to compare
+   * with the reader's own. Only a page with which the reader has caught up has one. Under a stream
+   * of writes the two may differ for a page or two.
+   */
+  readonly check: number | undefined
+  /** The owner that the page comes from; `undefined` while none answers. */
+  readonly owner: PeerId | undefined
+  /** True if that owner has never received the list, and so may lack any item. */
+  readonly isOrphaned?: boolean
+}
+
+export interface FeedOptions {
+  /**
+   * The cursor of a page; or `'now'`, for later changes only, from the first current page on.
+   * @default a reset
+   */
+  readonly cursor?: Uint8Array | 'now' | undefined
+  /** Ends the feed. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * The pages of one list. Nothing is queued for a slow reader. It outlives lost owners, connections
+ * and storages, and ends when the signal aborts, the reader returns or the peer stops. It throws
+ * only `ERR_FORBIDDEN`.
+ *
+ * A feed begins as not current, and gives no page until an owner answers.
+ */
+export interface ListFeed extends AsyncIterableIterator<FeedPage, undefined, undefined> {
+  /** Makes a coming page a reset. */
+  reset(): void
+}

@@ -1,0 +1,203 @@
+/**
+ * Follows the feed of a list from inside the running peer. The protocol's follower does the work
+ * (`dynamo/protocol/feed/follower.ts`). This file begins another one after a lost storage, and leaves out
+ * pages that say nothing new.
+ */
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { isDeleted } from '../../../dynamo/core/versions/record.ts'
+import {
+  decodePosition,
+  encodePosition,
+  type Position
+} from '../../../dynamo/protocol/feed/cursor.ts'
+import type { FollowedPage, Follower } from '../../../dynamo/protocol/feed/follower.ts'
+import type { Watchers } from '../../engine/driver/reporter.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { FeedOptions, FeedPage, ListFeed } from './feed-page.ts'
+
+/** A feed outlives the loss of a storage, so it asks for the current `run` each time. */
+export interface FollowingPeer {
+  readonly run: Run
+  readonly watchers: Watchers
+  readonly isStopped: boolean
+}
+
+const notCurrent = {
+  items: [],
+  reset: false,
+  isCurrent: false,
+  check: undefined,
+  owner: undefined
+} as const
+const beforeReset: Position = { cursor: [], last: undefined }
+/** Tells the feeds of a process apart in the map of watchers. */
+let feeds = 0
+
+/** `list` is the name of the list, as in `CheckedRange.list`. */
+export function followList(
+  peer: FollowingPeer,
+  list: Uint8Array,
+  options: FeedOptions = {}
+): ListFeed {
+  return new Feed(peer, listPrefix(list), options)
+}
+
+class Feed implements ListFeed {
+  readonly #peer: FollowingPeer
+  readonly #prefix: Uint8Array
+  readonly #signal: AbortSignal | undefined
+  readonly #name = `f${++feeds}`
+  readonly #releases: (() => void)[] = []
+  readonly #pages = this.#follow()
+  #position: Position | 'now'
+  /** The latest page, without its items. The next page is compared with this page. */
+  #lastPage: FeedPage
+  #mustReset = false
+  #hasReturned = false
+  #hasNews = false
+  #wake: () => void = () => undefined
+  /** The last run whose storage was lost. */
+  #lost: Run | undefined
+
+  constructor(
+    peer: FollowingPeer,
+    prefix: Uint8Array,
+    { cursor = new Uint8Array(0), signal }: FeedOptions
+  ) {
+    this.#peer = peer
+    this.#prefix = prefix
+    this.#signal = signal
+    this.#position = cursor === 'now' ? cursor : decodePosition(prefix, cursor)
+    const first = this.#stalled()
+    this.#lastPage = { ...first, items: [], cursor: encodePosition(prefix, first) }
+  }
+
+  next(): Promise<IteratorResult<FeedPage, undefined>> {
+    return this.#pages.next()
+  }
+
+  return(): Promise<IteratorResult<FeedPage, undefined>> {
+    this.#hasReturned = true
+    this.#notify()
+    return this.#pages.return(undefined)
+  }
+
+  reset(): void {
+    this.#mustReset = true
+    this.#notify()
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  get #hasEnded(): boolean {
+    return this.#hasReturned || this.#signal?.aborted === true || this.#peer.isStopped
+  }
+
+  /** A reader that has aborted may never ask again, so the feed lets go of everything at once. */
+  readonly #notify = (): void => {
+    this.#hasNews = true
+    if (this.#hasEnded) this.#release()
+    this.#wake()
+  }
+
+  async *#follow(): AsyncGenerator<FeedPage, undefined, undefined> {
+    while (!this.#hasEnded) {
+      const { run } = this.#peer
+      if (this.#mustReset) this.#position = beforeReset
+      this.#mustReset = false
+      this.#listen(run)
+      try {
+        yield* this.#read(run)
+      } finally {
+        this.#release()
+      }
+    }
+    return undefined
+  }
+
+  async *#read(run: Run): AsyncGenerator<FeedPage, void, undefined> {
+    const follower = this.#followerOf(run, this.#position)
+    for (; this.#goesOn(run); await this.#news()) {
+      if (this.#lost === run) yield* this.#yieldIfNew(this.#stalled())
+      else if (follower.page !== undefined) {
+        yield* this.#yieldIfNew(follower.page)
+        run.protocol.proceed(follower)
+      }
+    }
+  }
+
+  *#yieldIfNew(followed: FollowedPage): Generator<FeedPage> {
+    const { items, cursor, last, reset, isCurrent } = followed
+    // A reader that crashes during a reset must not come back with its old cursor.
+    if (reset && this.#lastPage.cursor.length > 0)
+      yield* this.#yieldIfNew({ ...notCurrent, ...beforeReset })
+    const previous = this.#lastPage
+    const page: FeedPage = {
+      ...followed,
+      items: items.map(({ key, record }) => ({
+        key,
+        record,
+        isDeleted: record.siblings.length === 0 || isDeleted(record)
+      })),
+      cursor: encodePosition(this.#prefix, followed)
+    }
+    if (this.#position !== 'now' || cursor.length > 0 || isCurrent)
+      this.#position = { cursor, last }
+    this.#lastPage = { ...page, items: [] }
+    const isSame = isCurrent === previous.isCurrent && equalBytes(page.cursor, previous.cursor)
+    const isOtherSource = page.owner !== previous.owner || page.isOrphaned !== previous.isOrphaned
+    if (!this.#hasEnded && (items.length > 0 || reset || !isSame || (isCurrent && isOtherSource)))
+      yield page
+  }
+
+  #stalled(): FollowedPage {
+    return {
+      ...notCurrent,
+      ...(this.#position === 'now' ? beforeReset : this.#position)
+    }
+  }
+
+  /** @throws `ERR_FORBIDDEN` */
+  #goesOn(run: Run): boolean {
+    this.#hasNews = false
+    if (this.#hasEnded || this.#mustReset || run !== this.#peer.run) return false
+    run.tickets?.mustGrant('list', this.#prefix)
+    return true
+  }
+
+  async #news(): Promise<void> {
+    if (!this.#hasNews) await new Promise<void>(resolve => (this.#wake = resolve))
+  }
+
+  #followerOf({ protocol, tickets }: Run, start: Position | 'now'): Follower {
+    tickets?.mustGrant('list', this.#prefix)
+    const follower = protocol.followList(this.#prefix, start, this.#name, this.#peer.run.options.r)
+    this.#releases.push(() => protocol.unfollowList(follower))
+    return follower
+  }
+
+  #listen(run: Run): void {
+    const { watchers } = this.#peer
+    const lost = (): void => {
+      this.#lost = run
+      this.#notify()
+    }
+    watchers.set(this.#name, new Set([this.#notify]))
+    run.events.add('storage:lost', lost, undefined)
+    run.events.add('storage:reopened', this.#notify, undefined)
+    this.#signal?.addEventListener('abort', this.#notify)
+    this.#releases.push(() => {
+      watchers.delete(this.#name)
+      run.events.removeEventListener('storage:lost', lost)
+      run.events.removeEventListener('storage:reopened', this.#notify)
+      this.#signal?.removeEventListener('abort', this.#notify)
+    })
+  }
+
+  #release(): void {
+    for (const release of this.#releases.splice(0)) release()
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Turns the copies that the replica is about to drop into kept copies. Say that a device owns a
+ * list until a server joins and takes it over. The device must still show that list when it is
+ * offline later. The replica waits until the kept copy is on the disk, so a crash between the two
+ * loses nothing.
+ */
+import { valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
+import type { Drop } from '../../../dynamo/protocol/machine/effect.ts'
+import type { LocalView } from './local-view.ts'
+
+export class DroppedCopies {
+  readonly #view: Pick<LocalView, 'kept' | 'stored'>
+  /** Large copies take turns, so that only one of them is in memory. */
+  #large: Promise<unknown> = Promise.resolve()
+
+  constructor(view: Pick<LocalView, 'kept' | 'stored'>) {
+    this.#view = view
+  }
+
+  /**
+   * Resolves when the disk has the kept copy, or when the key's list is no longer marked as
+   * complete there. It also resolves if that commit fails.
+   */
+  async keep({ key, record, cause }: Drop): Promise<void> {
+    const { kept } = this.#view
+    if (cause === 'deleted') return
+    await kept.load()
+    if (cause === 'maybe-deleted') kept.invalidateListOf(key)
+    else if (isWhole(record)) await kept.keepDropped(key, record)
+    else {
+      const turn = this.#large.then(() => this.#keepLarge(key, record))
+      this.#large = turn.catch(() => undefined)
+      await turn
+    }
+    await kept.committed(key)
+  }
+
+  /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
+  async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
+    const { kept, stored } = this.#view
+    const whole = kept.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
+    if (whole?.siblings.length === record.siblings.length) await kept.keepDropped(key, whole)
+    else kept.invalidateListOf(key)
+  }
+}

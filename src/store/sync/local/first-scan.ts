@@ -1,0 +1,68 @@
+/**
+ * The rows of kept copies that a start has read for their index. An app shows its lists just then,
+ * so the lists take their rows from here, and the disk is not read a second time.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+
+/**
+ * A list that does not fit within these bytes is read again. A list that the app watches already
+ * gets more room than one that it may never show.
+ */
+const bytesMax = { watched: 128 * 1024 * 1024, other: 16 * 1024 * 1024 }
+/** A list that is shown later than this, after the index is complete, is read again too. */
+const keptMs = 5000
+
+export interface ScannedRow {
+  readonly name: string
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+export class FirstScan {
+  readonly #isWatched: (list: string) => boolean
+  /** By the name of their list, in order. `undefined` for a list that the disk has to give. */
+  #lists: Map<string, ScannedRow[] | undefined> | undefined = new Map()
+  #bytes = 0
+  #isWhole = false
+  #cancel: (() => void) | undefined
+
+  constructor(isWatched: (list: string) => boolean) {
+    this.#isWatched = isWatched
+  }
+
+  add(row: ScannedRow): void {
+    const list = listNameOf(row.name)
+    if (list === undefined || this.#lists === undefined) return
+    if (!this.#lists.has(list)) this.#lists.set(list, [])
+    const rows = this.#lists.get(list)
+    if (rows === undefined) return
+    this.#bytes += row.key.length + row.value.length
+    if (this.#bytes <= bytesMax[this.#isWatched(list) ? 'watched' : 'other']) rows.push(row)
+    else this.#lists.set(list, undefined)
+  }
+
+  /** The copy with this name has changed, or is damaged. */
+  outdate(name: string): void {
+    const list = this.#lists && listNameOf(name)
+    if (list !== undefined) this.#lists?.set(list, undefined)
+  }
+
+  /** The scan has reached its end, and the index has its rows. */
+  ended(clock: Clock): void {
+    this.#isWhole = true
+    if (this.#bytes === 0) this.release()
+    else if (this.#lists !== undefined) this.#cancel = clock.schedule(keptMs, () => this.release())
+  }
+
+  /** All rows of a list, if they are here and are still those of the disk. */
+  rowsOf(list: Uint8Array): readonly ScannedRow[] | undefined {
+    return this.#isWhole ? this.#lists?.get(toMapKey(list)) : undefined
+  }
+
+  release(): void {
+    this.#cancel?.()
+    this.#lists = undefined
+  }
+}

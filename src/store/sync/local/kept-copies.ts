@@ -1,0 +1,612 @@
+/**
+ * An on-disk cache of keys that were read or written through this peer and are not in its replica.
+ * It serves reads while the owners are unreachable.
+ *
+ * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or
+ * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. Copies are
+ * evicted at the byte limit and when the storage is full, in the order of `kept-index.ts`.
+ *
+ * A list can have *span marks*, each of which says that one span of the list is here as it was at
+ * one moment, and a cursor of its feed. When any item of the list is lost, the span marks and the
+ * cursor are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the
+ * feed would never send the lost item again.
+ */
+import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import { keptRowExtraBytes, keptRowsMax } from '../../../dynamo/core/limits.ts'
+import { itemKey, listNameOf, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import {
+  emptyRecord,
+  isDeleted,
+  maximalSiblings,
+  mergeRecords,
+  valueBytes,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { recordHashBytes } from '../../../dynamo/core/versions/record-hash.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { keptKey, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactPages, intactRows } from '../../engine/disk/intact-rows.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { FirstScan } from './first-scan.ts'
+import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
+import {
+  decodeKept,
+  wasDeletedBy,
+  markedList,
+  markedListName,
+  markedSpans,
+  spanMarksName,
+  spanMarksOf,
+  type KeptRow
+} from './kept-rows.ts'
+import { cursorKey, cursorMarkKey, encodeKept, spanMarkKey } from './kept-row-writing.ts'
+import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
+import { readOfflineLists } from './offline-row.ts'
+import { boundsOf, isIn, type Span } from './spans.ts'
+import { endedBefore, withComplete } from './span-sets.ts'
+
+/**
+ * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
+ */
+const usedEveryMs = 24 * 3_600_000
+/** Lists whose latest loss is remembered; past it all count as having just lost an item. */
+const lossesMax = 1024
+
+export class KeptCopies {
+  /**
+   * Is called when a write fails. A device that owns nothing writes little else, so this is how it
+   * learns that its storage is gone.
+   */
+  onFailure: ((error: unknown) => void) | undefined
+  /** Is called when a list has lost an item, for whatever reason. */
+  onLoss: (() => void) | undefined
+  /** Is called when a list that was kept whole is evicted, and once for one that is watched. */
+  onListDropped: ((list: Uint8Array) => void) | undefined
+  readonly firstScan = new FirstScan(list => this.#index.needs.watchedLists.has(list))
+  readonly #storage: Storage
+  readonly #clock: Clock
+  readonly #bound: number | Promise<number>
+  #bytesMax: number
+  /** The cursors of lists, by name. Each has a span mark beside it. */
+  readonly #cursors = new Map<string, Uint8Array>()
+  readonly #index = new KeptIndex(this.#cursors)
+  readonly #writes: KeptWrites
+  /** The latest change of each row among the batches that may be retried once there is room. */
+  readonly #latestOperations = new InFlightMap<string, StorageOperation>()
+  #loading: Promise<void> | undefined
+  #isLoaded = false
+  /** False until {@link load} has ended, and so has found out which lists are needed offline. */
+  #isBounded = false
+  /** The names of the keys that have changed before that. */
+  readonly #changedEarly = new Set<string>()
+  /** How often any list has lost an item. See {@link guard}. */
+  #losses = 0
+  /** For each list, the count of losses after its latest one. */
+  readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
+  #forgottenLosses = 0
+  /** The watched lists for which {@link onListDropped} has been called. */
+  readonly #droppedWhileWatched = new Set<string>()
+
+  /** `bytesMax` 0 keeps nothing. Nothing is evicted for it until {@link load} has ended. */
+  constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
+    this.#storage = storage
+    this.#clock = clock
+    this.#bound = bytesMax
+    this.#bytesMax = typeof bytesMax === 'number' ? bytesMax : Infinity
+    this.#writes = new KeptWrites(storage, (error, rows, bytes) =>
+      this.#commitFailed(error, rows, bytes)
+    )
+  }
+
+  get size(): number {
+    return this.#index.size
+  }
+
+  /**
+   * The bytes that offline lists may take. They are never evicted, so they must leave room in the
+   * storage for writes.
+   */
+  get offlineBytesMax(): number {
+    return Math.min(this.#bytesMax, Math.floor((this.#storage.status().bytesMax ?? Infinity) / 2))
+  }
+
+  /** Says which copies are needed more than others. The sets may change later. */
+  need(needs: Partial<Needs>): void {
+    this.#index.needs = { ...this.#index.needs, ...needs }
+  }
+
+  /** The key or list with this name has left one of the sets that were given to {@link need}. */
+  release(name: string): void {
+    this.#droppedWhileWatched.delete(name)
+    this.#index.release(name)
+  }
+
+  /** What the values of a list are charged. */
+  bytesOf(list: Uint8Array): number {
+    return this.#index.bytesOf(toMapKey(list))
+  }
+
+  /** Changes of copies that are on their way to the disk, by the name of their key. */
+  get unwritten(): ReadonlyMap<string, KeptRow> {
+    return this.#writes.rows
+  }
+
+  /** Indexes the copies kept by the last run. Copies can be read and kept meanwhile. */
+  load(): Promise<void> {
+    this.#loading ??= this.#load()
+      .catch(() => this.firstScan.release())
+      .then(async () => {
+        this.#bytesMax = await this.#bound
+        this.#isBounded = true
+        this.#changedEarly.clear()
+        this.evictBeyondBound()
+      })
+    return this.#loading
+  }
+
+  /**
+   * The copy of a key: an empty record if the key was absent, `undefined` if it is unknown or the
+   * storage fails.
+   */
+  async find(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const unwritten = this.#writes.rows.get(toMapKey(key))
+    try {
+      const value =
+        unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
+      return value === undefined ? undefined : decodeKept(value)?.record
+    } catch {
+      return undefined
+    }
+  }
+
+  /**
+   * The names of the items of a list that are kept here. Complete once {@link load} has ended.
+   */
+  items(list: Uint8Array): ReadonlySet<string> {
+    return this.#index.items(toMapKey(list))
+  }
+
+  /** The complete spans of a list. Each is as of a moment of its own. */
+  spans(list: Uint8Array): readonly Span[] {
+    return this.#spansOf(toMapKey(list))
+  }
+
+  /** True if one span mark covers the whole list. */
+  isWhole(list: Uint8Array): boolean {
+    return this.has(spanMarkKey({ list }))
+  }
+
+  /**
+   * True for an item in a complete span of its list. If no copy of the item is kept, it was absent
+   * then.
+   */
+  isInCompleteSpan(key: Uint8Array): boolean {
+    const [list] = partsOf(key) ?? []
+    return list !== undefined && this.spans(list).some(span => isIn(span, toMapKey(key)))
+  }
+
+  /** Where the feed of a list goes on, so that all its items get here. */
+  cursor(list: Uint8Array): Uint8Array | undefined {
+    return this.#cursors.get(toMapKey(list))
+  }
+
+  /**
+   * Returns a function that says whether the list has lost no item since this call. A reader takes
+   * one before it reads a range, and marks the range as complete only if it is still true
+   * afterwards. The first items of a large page may be evicted to make room for the last ones.
+   */
+  guard(list: Uint8Array): () => boolean {
+    const [name, before] = [toMapKey(list), this.#losses]
+    return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
+  }
+
+  /** Records that no item of a span is missing now. */
+  markComplete(list: Uint8Array, span: Span): void {
+    this.#mark(list, withComplete(this.spans(list), span))
+  }
+
+  /**
+   * To be called before an item with a value is kept that somebody else has written. If the item
+   * is new here, the span marks around it are outdated, except those within the `current` spans.
+   */
+  noteArrival(key: Uint8Array, current: readonly Span[]): void {
+    const name = toMapKey(key)
+    const list = listNameOf(name)
+    if (list === undefined || this.#index.get(name)?.content === 'value') return
+    const outdate = (): void => {
+      const before = this.#spansOf(list)
+      const spans = endedBefore(before, name, current)
+      if (spans !== before) this.#mark(fromMapKey(list), spans)
+    }
+    if (this.#isLoaded || !this.mayHave(key)) return outdate()
+    void Promise.all([this.find(key), this.load()]).then(([copy = emptyRecord]) =>
+      contentOf(copy) === 'value' ? undefined : outdate()
+    )
+  }
+
+  /**
+   * Stores the cursor of a list, in one commit with the copies kept just before. `undefined`
+   * deletes it.
+   */
+  keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
+    const [name, key, mark] = [toMapKey(list), cursorKey(list), cursorMarkKey(list)]
+    const isIntact = this.guard(list)
+    if (cursor !== undefined) this.keep(mark, emptyRecord)
+    if (cursor === undefined || !isIntact() || !this.has(mark)) {
+      if (this.has(mark)) this.forget(mark)
+      if (!this.#cursors.delete(name)) return
+      this.#writes.writeClaim({ type: 'delete', key })
+      this.#index.release(name)
+    } else if (!equalBytes(cursor, this.#cursors.get(name) ?? new Uint8Array(0))) {
+      this.#cursors.set(name, cursor)
+      this.#writes.writeClaim({ type: 'put', key, value: cursor })
+    }
+  }
+
+  /**
+   * Removes a copy that is damaged. Its list is then no longer whole, so the next reader fetches it
+   * again.
+   */
+  forgetDamaged(key: Uint8Array): void {
+    this.invalidateListOf(key)
+    this.forget(key)
+  }
+
+  /** The list of this key may lack an item, so its span marks and its cursor are deleted. */
+  invalidateListOf(key: Uint8Array): void {
+    const list = partsOf(key)?.[0]
+    if (list === undefined || markedList(key) !== undefined) return
+    if (this.#lastLosses.size >= lossesMax) {
+      this.#lastLosses.clear()
+      this.#forgottenLosses = this.#losses
+    }
+    this.#lastLosses.set(toMapKey(list), { list, losses: ++this.#losses })
+    this.#dropClaims(list)
+    this.onLoss?.()
+  }
+
+  /** Replaces the key's kept copy with `record`. */
+  keep(key: Uint8Array, record: WholeRecord, isUnread = false): void {
+    const mapKey = toMapKey(key)
+    const known = this.#index.get(mapKey)
+    const usedMs = this.#clock.wallMs()
+    const hash = hashOf(record)
+    if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs)
+      return this.#index.set(known, isUnread)
+    const value = encodeKept(usedMs, record)
+    const content = contentOf(record)
+    if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
+      if (content === 'value') this.#dropItem(key)
+      return this.forget(key)
+    }
+    const bytes = chargedBytes(key, value)
+    this.#index.set({ name: mapKey, bytes, usedMs, hash, content }, isUnread)
+    this.#write(mapKey, { key, value })
+    this.evictBeyondBound()
+  }
+
+  /** Evicts what is too much, as far as offline lists allow. */
+  evictBeyondBound(): void {
+    const isOver = this.#index.bytes > this.#bytesMax || this.#index.size > keptRowsMax
+    if (isOver && this.#isBounded) this.evict(this.#index.bytes - this.#bytesMax)
+  }
+
+  /** True when there is a copy of the key, as far as {@link load} has found out. */
+  has(key: Uint8Array): boolean {
+    return this.#index.size > 0 && this.#index.get(toMapKey(key)) !== undefined
+  }
+
+  /** True if the copy of the key says that it was absent. */
+  isAbsent(key: Uint8Array): boolean {
+    return this.#index.size > 0 && this.#index.get(toMapKey(key))?.content === 'absence'
+  }
+
+  /**
+   * Merges `record` into the key's kept copy. An own write stays a spare copy until its key is
+   * read.
+   */
+  async add(key: Uint8Array, record: WholeRecord, isOwnWrite = false): Promise<void> {
+    const mapKey = toMapKey(key)
+    let indexed: IndexedCopy | undefined
+    let before: WholeRecord | undefined
+    do {
+      indexed = this.#index.get(mapKey)
+      before = this.mayHave(key) ? await this.find(key) : undefined
+      // Retry if the copy changed during the read.
+    } while (this.#index.get(mapKey) !== indexed)
+    const isUnread = isOwnWrite && !this.#index.isRead(mapKey)
+    this.keep(key, before === undefined ? record : mergeRecords(before, record), isUnread)
+  }
+
+  /**
+   * Keeps a copy that the replica drops, unless the cache is full or the owners have since answered
+   * that the key is absent. A tombstone only updates a key that is already kept.
+   */
+  async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
+    const known = this.#index.get(toMapKey(key))
+    if (known?.content === 'absence' && wasDeletedBy(record, known.usedMs)) return
+    const isWorthKeeping = !isDeleted(record) && this.hasRoom(key, valueBytes(record))
+    if (isWorthKeeping || this.has(key)) await this.add(key, record)
+    else if (!isDeleted(record)) this.invalidateListOf(key)
+  }
+
+  /** True if `bytes` fit without evicting a copy. For an offline list, room is made. */
+  hasRoom(key: Uint8Array, bytes: number): boolean {
+    const [list] = partsOf(key) ?? []
+    if (list !== undefined && this.#index.needs.offlineLists.has(toMapKey(list))) return true
+    return this.#index.bytes + bytes + keptRowExtraBytes <= this.#bytesMax
+  }
+
+  /** Removes a copy, because the replica now holds the key or its state is unknown. */
+  forget(key: Uint8Array): void {
+    if (!this.mayHave(key)) return
+    const mapKey = toMapKey(key)
+    this.#index.delete(mapKey)
+    this.#write(mapKey, { key, value: undefined })
+  }
+
+  /** Removes a copy that `isRedundant`, unless it changes during that check. */
+  async forgetIf(
+    key: Uint8Array,
+    isRedundant: (copy: WholeRecord) => Promise<boolean>
+  ): Promise<void> {
+    const indexed = this.#index.get(toMapKey(key))
+    const copy = await this.find(key)
+    if (
+      copy !== undefined &&
+      (await isRedundant(copy)) &&
+      this.#index.get(toMapKey(key)) === indexed
+    )
+      this.forget(key)
+  }
+
+  /**
+   * Wraps the storage for all other writers: when it is full, kept copies are evicted to make room.
+   */
+  makingRoom(): Storage {
+    const storage = this.#storage
+    return {
+      open: () => storage.open(),
+      close: () => storage.close(),
+      read: keys => storage.read(keys),
+      scan: range => storage.scan(range),
+      status: () => storage.status(),
+      write: batch =>
+        this.#isLoaded &&
+        this.#index.size + this.#latestOperations.size === 0 &&
+        this.#writes.writing === undefined
+          ? storage.write(batch)
+          : this.#writeWithRoom(batch)
+    }
+  }
+
+  /**
+   * Resolves when the latest change of this key, and all deletions of span marks and cursors so
+   * far, are on the disk. It also resolves if their commit fails.
+   */
+  committed(key: Uint8Array): Promise<void> | undefined {
+    return this.#writes.committed(toMapKey(key))
+  }
+
+  /** Resolves when all pending writes are on disk. */
+  async written(): Promise<void> {
+    await this.#loading
+    await this.#writes.writing
+  }
+
+  async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
+    const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
+    for (const [name, operation] of changes) this.#latestOperations.set(name, operation)
+    try {
+      await this.#writeEvicting(batch, () =>
+        [...changes].some(
+          ([name, operation]) => !isSameChange(operation, this.#latestOperations.get(name))
+        )
+      )
+    } finally {
+      for (const [name, operation] of changes)
+        if (this.#latestOperations.get(name) === operation) this.#latestOperations.delete(name)
+    }
+  }
+
+  /**
+   * Writes a batch, and evicts copies if the storage is full. While it evicts, a later batch may
+   * change one of the same rows. A retry would then overwrite the newer row with the older one, so
+   * a batch that `isOvertaken` fails instead.
+   */
+  async #writeEvicting(
+    batch: readonly StorageOperation[],
+    isOvertaken: () => boolean
+  ): Promise<void> {
+    // First as much as the batch needs, then everything.
+    for (const bytes of [bytesOf(batch), Number.POSITIVE_INFINITY]) {
+      try {
+        return await this.#storage.write(batch)
+      } catch (error) {
+        if (!isFull(error)) throw error
+        await this.#loading
+        // Another write may have made room already.
+        if (this.#index.size === 0 && this.#writes.writing === undefined) throw error
+        this.evict(bytes)
+        await this.#writes.writing
+        if (isOvertaken()) throw error
+      }
+    }
+    return this.#storage.write(batch)
+  }
+
+  async #load(): Promise<void> {
+    const found: IndexedCopy[] = []
+    const damaged: Uint8Array[] = []
+    const slice = new TimeSlice(this.#clock)
+    for await (const rows of intactPages(this.#storage, { prefix: prefixes.kept }, row =>
+      damaged.push(keyOfRow(row))
+    )) {
+      for (const { key, value } of rows) {
+        const copied = key.slice(prefixes.kept.length)
+        const copy = indexedCopyOf(copied, value)
+        if (copy === undefined) damaged.push(copied)
+        else {
+          found.push(copy)
+          this.firstScan.add({ name: copy.name, key: copied, value })
+        }
+      }
+      await slice.pauseIfOver()
+    }
+    for (const key of damaged) this.firstScan.outdate(toMapKey(key))
+    const cursors: (readonly [list: Uint8Array, cursor: Uint8Array])[] = []
+    for await (const { key, value } of intactRows(this.#storage, { prefix: prefixes.cursor }, key =>
+      this.#writes.writeClaim({ type: 'delete', key })
+    ))
+      cursors.push([keyOfRow(key).slice(), value.slice()])
+    const offlineLists = await readOfflineLists(this.#storage)
+    this.need({ offlineLists: new Set(offlineLists.map(list => toMapKey(list))) })
+    await this.#index.addOlder(async () => {
+      for (const copy of found.sort((a, b) => a.usedMs - b.usedMs)) {
+        // Changes made since the scan began take precedence.
+        if (!this.#changedEarly.has(copy.name)) this.#index.set(copy)
+        const paused = slice.pauseAfterRow()
+        if (paused !== undefined) await paused
+      }
+    })
+    for (const [list, cursor] of cursors) {
+      this.#cursors.set(toMapKey(list), cursor)
+      // The user may have gone back to a release that knows no cursors. If that evicted items, it
+      // deleted the span marks but left the cursor, from which the feed would never send them.
+      if (!this.has(cursorMarkKey(list)))
+        this.keepCursor(list, this.isWhole(list) ? cursor : undefined)
+    }
+    for (const key of damaged) if (!this.has(key)) this.forgetDamaged(key)
+    for (const { list } of this.#lastLosses.values()) this.#dropClaims(list)
+    this.#isLoaded = true
+    this.firstScan.ended(this.#clock)
+  }
+
+  /** False when there is certainly no copy of the key. */
+  mayHave(key: Uint8Array): boolean {
+    return this.#bytesMax > 0 && (!this.#isLoaded || this.has(key))
+  }
+
+  /** Gives a list these span marks, and counts the list as just used. */
+  #mark(list: Uint8Array, spans: readonly Span[]): void {
+    const marks = spans.map(span => spanMarkKey(boundsOf(list, span)))
+    if (this.cursor(list) !== undefined) marks.push(cursorMarkKey(list))
+    for (const mark of this.#marks(list))
+      if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
+    const isIntact = this.guard(list)
+    for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
+  }
+
+  #spansOf(listName: string): readonly Span[] {
+    return markedSpans(listName, this.#index.items(spanMarksName(listName)))
+  }
+
+  #marks(list: Uint8Array): readonly Uint8Array[] {
+    return Array.from(this.items(spanMarksOf(list)), fromMapKey)
+  }
+
+  #dropClaims(list: Uint8Array): void {
+    this.keepCursor(list, undefined)
+    for (const mark of this.#marks(list)) this.forget(mark)
+  }
+
+  /** There is no room for the value of this key. */
+  #dropItem(key: Uint8Array): void {
+    const [list] = partsOf(key) ?? []
+    if (list === undefined) return
+    const name = toMapKey(list)
+    const isWatched = this.#index.needs.watchedLists.has(name)
+    const isNews = this.isWhole(list) || (isWatched && !this.#droppedWhileWatched.has(name))
+    if (isWatched) this.#droppedWhileWatched.add(name)
+    this.invalidateListOf(key)
+    if (isNews) this.onListDropped?.(list)
+  }
+
+  /** Evicts at least `bytes` bytes, or everything but the offline lists if there is less. */
+  evict(bytes: number): void {
+    const bytesLeft = this.#index.bytes - bytes
+    const victims = this.#index.victims(key => this.isInCompleteSpan(key))
+    while (this.#index.bytes > bytesLeft || this.#index.size > keptRowsMax) {
+      const victim = victims.next()
+      if (victim.done === true) return
+      this.#evictOne(victim.value)
+    }
+  }
+
+  /**
+   * A list with a cursor goes as a whole, because it would have to be fetched again from its start.
+   * The loss of a delete or an absence leaves a list complete.
+   */
+  #evictOne({ name, content }: IndexedCopy): void {
+    const key = fromMapKey(name)
+    const marked = markedList(key)
+    const list = marked ?? (content === 'value' ? partsOf(key)?.[0] : undefined)
+    if (list !== undefined && this.cursor(list) !== undefined) {
+      this.#dropItem(itemKey(list, Uint8Array.of(0)))
+      for (const item of this.items(list)) this.forget(fromMapKey(item))
+    } else if (content === 'value') this.#dropItem(key)
+    else if (marked !== undefined && equalBytes(key, spanMarkKey({ list: marked })))
+      this.#dropItem(itemKey(marked, Uint8Array.of(0)))
+    this.#index.delete(name)
+    this.#write(name, { key, value: undefined })
+  }
+
+  #write(mapKey: string, row: KeptRow): void {
+    if (!this.#isBounded) this.#changedEarly.add(mapKey)
+    this.firstScan.outdate(mapKey)
+    if (markedListName(mapKey) !== undefined) this.#writes.writeClaim(operationOf(row))
+    else this.#writes.write(mapKey, row)
+  }
+
+  /**
+   * Forgets the copies that were not written. If the storage is full, older ones are evicted to
+   * make room for the next write.
+   */
+  #commitFailed(
+    error: unknown,
+    rows: readonly (readonly [mapKey: string, row: KeptRow])[],
+    bytes: number
+  ): void {
+    this.onFailure?.(error)
+    for (const [mapKey, { key, value }] of rows) {
+      if (value !== undefined) this.invalidateListOf(key)
+      this.#index.delete(mapKey)
+    }
+    if (isFull(error)) this.evict(bytes)
+  }
+}
+
+/** `undefined` for a row that cannot be read. */
+function indexedCopyOf(key: Uint8Array, row: Uint8Array): IndexedCopy | undefined {
+  const kept = decodeKept(row)
+  if (kept === undefined) return undefined
+  const { usedMs, record } = kept
+  const [name, bytes] = [toMapKey(key), chargedBytes(key, row)]
+  return { name, bytes, usedMs, hash: hashOf(record), content: contentOf(record) }
+}
+
+/** Two copies with the same writes differ if only one knows which of them are hidden. */
+function hashOf(record: WholeRecord): string {
+  return `${toMapKey(recordHashBytes(record))}${maximalSiblings(record).length}`
+}
+
+function contentOf(record: WholeRecord): IndexedCopy['content'] {
+  if (record.siblings.length === 0) return 'absence'
+  return isDeleted(record) ? 'delete' : 'value'
+}
+
+function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boolean {
+  return a.type === 'put' && b?.type === 'put' ? equalBytes(a.value, b.value) : a.type === b?.type
+}
+
+/** The size charged against the limit. */
+function chargedBytes(key: Uint8Array, value: Uint8Array): number {
+  return key.length + value.length + keptRowExtraBytes
+}
+
+function isFull(error: unknown): boolean {
+  return isStoreError(error) && error.code === 'ERR_QUOTA'
+}

@@ -1,0 +1,194 @@
+/**
+ * What is in memory of the kept copies, and which of them is evicted next. They go in this order:
+ *
+ * 1. *Spare* copies: deletes, and delivered writes that nobody has read.
+ * 2. The least recently used. A list with a cursor has the age of its cursor's span mark, because
+ *    a feed never touches an item that does not change.
+ * 3. What is watched, beginning with the largest list.
+ *
+ * The items of an offline list never go.
+ */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { markedListName } from './kept-rows.ts'
+import { cursorMarkKey } from './kept-row-writing.ts'
+
+/** One kept copy. Its record is only on the disk. */
+export interface IndexedCopy {
+  /** Its key, as a name. */
+  readonly name: string
+  readonly bytes: number
+  readonly usedMs: number
+  /** Hash of the record, to detect changes. */
+  readonly hash: string
+  readonly content: 'value' | 'delete' | 'absence'
+}
+
+type Names = Pick<ReadonlySet<string>, 'has'>
+
+/** The names of the keys and lists whose copies are needed more than others. */
+export interface Needs {
+  readonly watchedKeys: Names
+  readonly watchedLists: Names
+  readonly offlineLists: Names
+}
+
+interface IndexedList {
+  readonly names: Set<string>
+  /** Of the items that have a value. */
+  bytes: number
+}
+
+const noNames: ReadonlySet<string> = new Set()
+
+export class KeptIndex {
+  bytes = 0
+  needs: Needs = { watchedKeys: noNames, watchedLists: noNames, offlineLists: noNames }
+  readonly #listsWithCursor: Names
+  readonly #copies = new Map<string, IndexedCopy>()
+  /** The span marks of a list count as a list of their own. */
+  readonly #lists = new Map<string, IndexedList>()
+  /** Each copy is in one of these three, oldest first. */
+  readonly #spare = new Set<string>()
+  readonly #used = new Set<string>()
+  /**
+   * Copies whose turn had come while they were needed, by the name of the key or list that they
+   * are needed for. Otherwise each eviction would look at all of them again.
+   */
+  readonly #passed = new Map<string, Set<string>>()
+
+  constructor(listsWithCursor: Names) {
+    this.#listsWithCursor = listsWithCursor
+  }
+
+  get size(): number {
+    return this.#copies.size
+  }
+
+  get(name: string): IndexedCopy | undefined {
+    return this.#copies.get(name)
+  }
+
+  /** The names of a list's items, except those that were absent. */
+  items(listName: string): ReadonlySet<string> {
+    return this.#lists.get(listName)?.names ?? noNames
+  }
+
+  /** What the values of a list are charged. */
+  bytesOf(listName: string): number {
+    return this.#lists.get(listName)?.bytes ?? 0
+  }
+
+  /** True for a copy that has a value which somebody has read. */
+  isRead(name: string): boolean {
+    return this.#copies.get(name)?.content === 'value' && !this.#spare.has(name)
+  }
+
+  /** Adds a copy as the most recently used one. */
+  set(copy: IndexedCopy, isUnread = false): void {
+    const { name } = copy
+    this.delete(name)
+    this.#copies.set(name, copy)
+    this.bytes += copy.bytes
+    if (isUnread || copy.content === 'delete') this.#spare.add(name)
+    else this.#used.add(name)
+    const listName = listedUnder(copy)
+    if (listName === undefined) return
+    const list = this.#lists.get(listName) ?? { names: new Set<string>(), bytes: 0 }
+    this.#lists.set(listName, list)
+    list.names.add(name)
+    if (copy.content === 'value') list.bytes += copy.bytes
+  }
+
+  /** Makes the copies that have been added so far more recent than those that `add` adds. */
+  async addOlder(add: () => Promise<void>): Promise<void> {
+    const newer = [...this.#used]
+    await add()
+    const recent = newer.filter(name => this.#used.delete(name))
+    for (const name of recent) this.#used.add(name)
+  }
+
+  delete(name: string): void {
+    const copy = this.#copies.get(name)
+    if (copy === undefined) return
+    this.#copies.delete(name)
+    this.bytes -= copy.bytes
+    if (!this.#spare.delete(name) && !this.#used.delete(name))
+      for (const need of [name, neededFor(copy) ?? name]) this.#unpass(need, name)
+    const listName = listedUnder(copy) ?? ''
+    const list = this.#lists.get(listName)
+    if (list === undefined) return
+    list.names.delete(name)
+    if (copy.content === 'value') list.bytes -= copy.bytes
+    if (list.names.size === 0) this.#lists.delete(listName)
+  }
+
+  /** A key or list may be needed less than before. Its copies count as just used. */
+  release(need: string): void {
+    for (const name of this.#passed.get(need) ?? []) this.#used.add(name)
+    this.#passed.delete(need)
+  }
+
+  /**
+   * The copies in the order of eviction. The caller deletes each before it takes the next.
+   * `isInCompleteSpan` says whether a list would cease to be whole without an item.
+   */
+  *victims(isInCompleteSpan: (key: Uint8Array) => boolean): Generator<IndexedCopy, void> {
+    for (const name of this.#spare) {
+      const copy = this.#copies.get(name) as IndexedCopy
+      const isNeeded =
+        this.needs.watchedKeys.has(name) ||
+        (copy.content === 'value' &&
+          (this.#needOf(name, copy) !== undefined || isInCompleteSpan(fromMapKey(name))))
+      if (!isNeeded) yield copy
+      else if (this.#spare.delete(name)) this.#used.add(name)
+    }
+    for (const name of this.#used) {
+      const copy = this.#copies.get(name) as IndexedCopy
+      const need = this.#needOf(name, copy)
+      if (need === undefined) yield copy
+      else if (this.#used.delete(name))
+        this.#passed.set(need, (this.#passed.get(need) ?? new Set<string>()).add(name))
+    }
+    const { offlineLists } = this.needs
+    const largestFirst = [...this.#passed]
+      .filter(([need]) => !offlineLists.has(need))
+      .sort(([a], [b]) => this.bytesOf(b) - this.bytesOf(a))
+    for (const [, names] of largestFirst)
+      for (const name of names) {
+        const copy = this.#copies.get(name)
+        if (copy !== undefined && !offlineLists.has(neededFor(copy) ?? '')) yield copy
+      }
+  }
+
+  /** The name of the key or list for whose sake a copy is passed over. */
+  #needOf(name: string, copy: IndexedCopy): string | undefined {
+    const { watchedKeys, watchedLists, offlineLists } = this.needs
+    const list = neededFor(copy)
+    if (list !== undefined) {
+      if (offlineLists.has(list) || watchedLists.has(list)) return list
+      if (this.#listsWithCursor.has(list) && !isCursorMark(name)) return list
+    }
+    return watchedKeys.has(name) ? name : undefined
+  }
+
+  #unpass(need: string, name: string): void {
+    const names = this.#passed.get(need)
+    if (names?.delete(name) === true && names.size === 0) this.#passed.delete(need)
+  }
+}
+
+/** The name of the list that a copy is found under, as an item or as a span mark. */
+function listedUnder({ name, content }: IndexedCopy): string | undefined {
+  return content !== 'absence' || markedListName(name) !== undefined ? listNameOf(name) : undefined
+}
+
+/** The name of the list that needs a copy, as an item with a value or as a span mark. */
+function neededFor({ name, content }: IndexedCopy): string | undefined {
+  return content === 'value' ? listNameOf(name) : markedListName(name)
+}
+
+function isCursorMark(name: string): boolean {
+  const list = markedListName(name)
+  return list !== undefined && name === toMapKey(cursorMarkKey(fromMapKey(list)))
+}

@@ -1,0 +1,46 @@
+/** Makes the rows that `kept-rows.ts` reads. A page reads before it has loaded this file. */
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { writeRecord } from '../../../dynamo/core/versions/record-writing.ts'
+import type { Bounds } from './spans.ts'
+import { borrowWriter, finishBorrowed } from '../../../dynamo/core/bytes/scratch.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { spanMarksOf } from './kept-rows.ts'
+
+/** `undefined` if the record exceeds the storage limits. */
+export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
+  const out = borrowWriter()
+  try {
+    out.uint(1, Math.max(Math.floor(usedMs), 0))
+    out.message(2, body => writeRecord(body, record))
+    return finishBorrowed(out)
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}
+
+/**
+ * The key of a span mark: an empty copy which records that no item between these bounds is missing.
+ */
+export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
+  return itemKey(
+    spanMarksOf(list),
+    concatBytes(...[from, to].map(bound => listPrefix(bound ?? new Uint8Array(0))))
+  )
+}
+
+/**
+ * The span mark that stands beside a cursor. Its span is empty. Release 0.1.0 knows no cursors, but
+ * deletes this row when it evicts an item of the list.
+ */
+export function cursorMarkKey(list: Uint8Array): Uint8Array {
+  return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })
+}
+
+/** The row with the cursor of a list's feed. */
+export function cursorKey(list: Uint8Array): Uint8Array {
+  return concatBytes(prefixes.cursor, list)
+}

@@ -1,0 +1,93 @@
+/** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
+import { concatBytes, equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { encodeUtf8, Reader } from '../../../dynamo/core/bytes/codec.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { tombstoneGraceMsMin } from '../../../dynamo/core/limits.ts'
+import { listNameOf, partsOf, prefixName } from '../../../dynamo/core/ring/two-part-key.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { readWholeRecord } from '../../../dynamo/core/versions/record-codec.ts'
+import type { Span } from './spans.ts'
+import { forwards } from '../../engine/runtime/sorted-rows.ts'
+
+/** A change of the kept copy of a key; a deletion if it has no value. */
+export interface KeptRow {
+  readonly key: Uint8Array
+  readonly value: Uint8Array | undefined
+}
+
+/**
+ * True if this copy in the replica must have been deleted, given that the owners answered at
+ * `absentMs` that its key is absent. A read may learn of a delete long before the replica here
+ * does, and after a reload the user would see the deleted item again. A write from shortly before
+ * `absentMs` is not taken for deleted: it may just not have reached the owners yet.
+ */
+export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
+  return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
+}
+
+/**
+ * The span that the span mark with this name stands for. Each of its two bounds follows three
+ * bytes, of which the last two are its length.
+ */
+function spanOfMark(list: string, mark: string): Span {
+  const bounds = mark.slice(prefixName(spanMarksName(list)).length)
+  const fromEnd = 3 + (bounds.charCodeAt(1) << 8) + bounds.charCodeAt(2)
+  const [prefix, to] = [prefixName(list), bounds.slice(fromEnd + 3)]
+  return {
+    from: prefix + bounds.slice(3, fromEnd),
+    before: prefix + (to === '' ? forwards.end : to)
+  }
+}
+
+/** The spans that these span marks of a list stand for. All are given by name. */
+export function markedSpans(list: string, marks: Iterable<string>): readonly Span[] {
+  return [...marks].map(mark => spanOfMark(list, mark)).filter(({ from, before }) => from < before)
+}
+
+/** {@link spanMarksOf} for names. */
+export function spanMarksName(list: string): string {
+  return SPAN_MARKS_NAME + list
+}
+
+/** The list that a key is a span mark of; `undefined` for any other key. */
+export function markedList(key: Uint8Array): Uint8Array | undefined {
+  const list = partsOf(key)?.[0]
+  return list !== undefined && equalBytes(list.subarray(0, SPAN_MARKS.length), SPAN_MARKS)
+    ? list.subarray(SPAN_MARKS.length)
+    : undefined
+}
+
+/** {@link markedList} for names. */
+export function markedListName(name: string): string | undefined {
+  const list = listNameOf(name)
+  return list?.startsWith(SPAN_MARKS_NAME) === true ? list.slice(SPAN_MARKS_NAME.length) : undefined
+}
+
+/** The name of the list that has the span marks of `list`. No text begins with 0xff. */
+export function spanMarksOf(list: Uint8Array): Uint8Array {
+  return concatBytes(SPAN_MARKS, list)
+}
+
+const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
+const SPAN_MARKS_NAME = toMapKey(SPAN_MARKS)
+
+/** `undefined` for malformed bytes: the copy counts as lost. */
+export function decodeKept(
+  value: Uint8Array
+): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
+  try {
+    const reader = new Reader(value)
+    let usedMs = 0
+    let record: WholeRecord | undefined
+    for (let field = reader.field(); field !== 0; field = reader.field()) {
+      if (field === 1) usedMs = reader.uint()
+      else if (field === 2) record = readWholeRecord(reader.message(value.length))
+      else reader.unknown(field)
+    }
+    return record === undefined ? undefined : { usedMs, record }
+  } catch (error) {
+    if (!isStoreError(error)) throw error
+    return undefined
+  }
+}

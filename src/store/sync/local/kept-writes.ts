@@ -1,0 +1,147 @@
+/**
+ * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are
+ * written once.
+ *
+ * Two kinds of rows make a *claim* about the others. A span mark says that no item of a span of a
+ * list is missing, and a cursor says which state of the whole list the items have reached. A page
+ * may be closed between any two commits, and no claim may then be on the disk without its items. So
+ * a claim is stored with the last of its items, and deleted with the first.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { commitBytesMax } from '../../../dynamo/core/limits.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { keptKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import type { KeptRow } from './kept-rows.ts'
+
+/** A browser takes the rows of a commit in one step of the main thread. */
+const commitRowsMax = 1024
+
+type NamedRow = readonly [name: string, row: KeptRow]
+
+/**
+ * Is called after a failed commit, with those of its rows that have not changed again since, and
+ * with its size.
+ */
+type CommitFailed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
+
+export class KeptWrites {
+  /** Is set while anything is unwritten, and resolves when nothing is. */
+  writing: Promise<void> | undefined
+  readonly #storage: Storage
+  readonly #failed: CommitFailed
+  readonly #rows = new Map<string, KeptRow>()
+  /** By the name of their row. */
+  readonly #claims = new Map<string, StorageOperation>()
+  /**
+   * Deletions of claims that the disk has failed at. Each later commit has them, until one ends.
+   */
+  #undeleted: ReadonlyMap<string, StorageOperation> = new Map()
+  /** Those who wait for the commit of a row, by its name. */
+  readonly #awaited = new Map<string, PromiseWithResolvers<void>>()
+
+  constructor(storage: Storage, failed: CommitFailed) {
+    this.#storage = storage
+    this.#failed = failed
+  }
+
+  /** The changes that are on their way, by the name of their key. */
+  get rows(): ReadonlyMap<string, KeptRow> {
+    return this.#rows
+  }
+
+  write(name: string, row: KeptRow): void {
+    this.#rows.set(name, row)
+    this.writing ??= this.#writeAll()
+  }
+
+  writeClaim(operation: StorageOperation): void {
+    this.#claims.set(toMapKey(operation.key), operation)
+    this.writing ??= this.#writeAll()
+  }
+
+  /**
+   * Resolves when the pending change of this row, if any, and the pending deletions of claims have
+   * been committed, or have failed to be.
+   */
+  committed(name: string): Promise<void> | undefined {
+    if (this.writing === undefined) return undefined
+    const awaited = this.#awaited.get(name) ?? Promise.withResolvers<void>()
+    this.#awaited.set(name, awaited)
+    return awaited.promise
+  }
+
+  async #writeAll(): Promise<void> {
+    // Collect all changes of one step into one batch.
+    await Promise.resolve()
+    while (this.#rows.size + this.#claims.size + this.#awaited.size > 0) {
+      const rows = this.#nextRows()
+      const ready = this.#takeAwaited(rows)
+      if (rows.length + this.#claims.size > 0) await this.#commit(rows)
+      for (const resolve of ready) resolve()
+    }
+    this.writing = undefined
+  }
+
+  /** Takes out those who need no commit after that of `rows`. */
+  #takeAwaited(rows: readonly NamedRow[]): readonly (() => void)[] {
+    if (this.#awaited.size === 0) return []
+    const names = new Set(rows.map(([name]) => name))
+    const ready = [...this.#awaited].filter(([name]) => names.has(name) || !this.#rows.has(name))
+    for (const [name] of ready) this.#awaited.delete(name)
+    return ready.map(([, { resolve }]) => resolve)
+  }
+
+  async #commit(rows: readonly NamedRow[]): Promise<void> {
+    const isLast = rows.length === this.#rows.size
+    const due = [...this.#claims].filter(([, { type }]) => isLast || type === 'delete')
+    for (const [name] of due) this.#claims.delete(name)
+    const claims = [...new Map([...this.#undeleted, ...due])]
+    const batch = [
+      ...rows.map(([, row]) => operationOf(row)),
+      ...claims.map(([, operation]) => operation)
+    ]
+    const isCurrent = ([name, row]: NamedRow): boolean => this.#rows.get(name) === row
+    try {
+      await this.#storage.write(batch)
+      this.#undeleted = new Map()
+    } catch (error) {
+      this.#undeleted = new Map([...this.#undeleted, ...due.filter(isDeletion)])
+      // The batch may have failed only because its puts found no room. Its deletions of claims are
+      // tried again, or a list that has lost an item would still count as complete after a reload.
+      const again = batch.some(({ type }) => type === 'put') ? claims : []
+      for (const [name, claim] of again)
+        if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)
+      this.#failed(error, rows.filter(isCurrent), bytesOf(batch))
+    }
+    for (const row of rows) if (isCurrent(row)) this.#rows.delete(row[0])
+  }
+
+  #nextRows(): readonly NamedRow[] {
+    const rows: NamedRow[] = []
+    let bytes = 0
+    for (const row of this.#rows) {
+      bytes += row[1].key.length + (row[1].value?.length ?? 0)
+      if (rows.length === commitRowsMax || (rows.length > 0 && bytes > commitBytesMax)) break
+      rows.push(row)
+    }
+    return rows
+  }
+}
+
+function isDeletion([, { type }]: readonly [string, StorageOperation]): boolean {
+  return type === 'delete'
+}
+
+export function operationOf({ key, value }: KeptRow): StorageOperation {
+  return value === undefined
+    ? { type: 'delete', key: keptKey(key) }
+    : { type: 'put', key: keptKey(key), value }
+}
+
+export function bytesOf(batch: readonly StorageOperation[]): number {
+  return batch.reduce(
+    (bytes, operation) =>
+      bytes + operation.key.length + (operation.type === 'put' ? operation.value.length : 0),
+    0
+  )
+}

@@ -1,0 +1,364 @@
+/**
+ * The one answer to "what does this device know of this key or range": the confirmed state, with
+ * the device's own writes on top. `README.md` has the design.
+ *
+ * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
+ * copies or in the replica, and for what is watched also in memory. Every answer to a read passes
+ * through here, so reads, watches and the outbox all see the same. The pages of a feed go to their
+ * watch first, which stores their records with `keep`.
+ */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import {
+  decodeRow,
+  keyOfRow,
+  prefixes,
+  rowKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { CheckedRange } from '../../engine/input/options.ts'
+import { withHiddenWritesNamed } from './hidden-writes.ts'
+import type { KeptCopies } from './kept-copies.ts'
+import type { Overlay } from './overlay.ts'
+import { ReadPages } from './read-pages.ts'
+import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
+import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
+
+/** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
+export interface ViewWatch {
+  /** `undefined` if it does not know the key. */
+  confirmed(key: Uint8Array): WholeRecord | undefined
+  /** True while it would hear of a change of the key, and has missed none. */
+  isCurrent(key: Uint8Array): boolean
+  /**
+   * The owners have answered a read of the key. Returns the confirmed state after that, or
+   * `undefined` if the watch does not have the key in memory.
+   */
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined
+  /** Some owner has stored these writes. That says nothing about the key's other writes. */
+  mergeWrites(key: Uint8Array, record: WholeRecord): void
+  /** This device's own writes of the key have changed. */
+  ownWritesChanged(key: Uint8Array): void
+  /** The replica has stored a change of the key. */
+  replicaStored(key: Uint8Array): void
+  /** The spans of a list in which it hears of every new item, and has missed none. */
+  readonly currentSpans?: readonly Span[]
+  /** See {@link LocalView.noteArrival}. */
+  noteArrival?(name: string, current: readonly Span[]): void
+}
+
+export interface KnownKey {
+  /** As callers see it. */
+  readonly record: WholeRecord
+  readonly confirmed: WholeRecord
+  readonly isCurrent: boolean
+}
+
+/** The answer of owners to a read. */
+export interface Answer {
+  readonly record: WholeRecord
+  /** A copy in the replica here that some owner has not received yet. */
+  readonly hintedCopy: WholeRecord | undefined
+  /** True if the replica here has all of the answer. */
+  readonly isHere: boolean | undefined
+}
+
+interface ReplicaChange {
+  readonly key: Uint8Array
+  readonly record: StoredRecord
+  readonly before: StoredRecord | undefined
+}
+
+const noWatches: readonly ViewWatch[] = []
+
+export class LocalView {
+  readonly kept: KeptCopies
+  readonly stored: StoredView
+  readonly overlay: Overlay
+  readonly pages: ReadPages
+  /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
+  watchesOf: (key: Uint8Array) => readonly ViewWatch[] = () => noWatches
+  /**
+   * These are called whenever more of a watched list may have become current, and with its key when
+   * the watch of a key has.
+   */
+  readonly onCurrent = new Set<(key?: Uint8Array) => void>()
+  readonly #parts: Pick<Run, 'protocol' | 'storage' | 'options'>
+  /**
+   * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
+   * is read again. Otherwise the caller could get an older value than another caller has just got.
+   */
+  readonly #diskReads = new Map<string, { readers: number; answers: number }>()
+
+  constructor(
+    parts: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
+    kept: KeptCopies,
+    overlay: Overlay
+  ) {
+    const { storage, clock, protocol } = parts
+    const damaged = (row: Uint8Array): void => {
+      if (row[0] === prefixes.kept[0]) kept.forgetDamaged(keyOfRow(row))
+      else protocol.damaged(row)
+      if (row[0] === prefixes.row[0]) kept.invalidateListOf(keyOfRow(row))
+    }
+    this.#parts = parts
+    this.kept = kept
+    this.pages = new ReadPages(kept, clock)
+    this.overlay = overlay
+    this.stored = new StoredView({
+      rows: storage,
+      unwritten: kept.unwritten,
+      firstScan: kept.firstScan,
+      clock,
+      leadMs: () => protocol.clockLeadMs,
+      own: overlay,
+      damaged
+    })
+  }
+
+  /** What is known of a key, without the network. `undefined` if that is nothing. */
+  async find(key: Uint8Array): Promise<KnownKey | undefined> {
+    // A whole list proves a key absent only if the disk could be read.
+    const stored =
+      this.#inMemory(key) === undefined
+        ? await this.#fromDisk(key).then(
+            found => found ?? (this.kept.isInCompleteSpan(key) ? emptyRecord : undefined),
+            () => undefined
+          )
+        : undefined
+    const confirmed =
+      this.#inMemory(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
+    return (
+      confirmed && {
+        record: this.stored.shown(key, confirmed),
+        confirmed,
+        isCurrent: this.isCurrent(key)
+      }
+    )
+  }
+
+  /** True while a watch keeps the key up to date, also if it is absent. */
+  isCurrent(key: Uint8Array): boolean {
+    return this.watchesOf(key).some(watch => watch.isCurrent(key))
+  }
+
+  /**
+   * True if the view needs no copy of the key and none of its writes. A lone server can always ask
+   * its replica, which is never stale. Only a watch may be behind it.
+   */
+  isLeftToReplica(key: Uint8Array): boolean {
+    return (
+      this.#parts.protocol.isLoneServer &&
+      !this.overlay.has(key) &&
+      this.watchesOf(key).length === 0
+    )
+  }
+
+  /** What is known of a range, without the network. `undefined` if that is nothing. */
+  async range(
+    range: CheckedRange,
+    more: Omit<RangeParts, 'spans'>
+  ): Promise<StoredRange | undefined> {
+    await this.kept.load()
+    const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
+    // The spans are looked at again, because the scan may have met a damaged row or a new item.
+    return (
+      found && {
+        ...found,
+        isWhole:
+          this.isReplicaWhole(range.list) ||
+          (found.isWhole && isCovered(this.kept.spans(range.list), readSpan(range, found.next)))
+      }
+    )
+  }
+
+  /**
+   * The items of a range that this device has shown or written, by name. Owners may no longer have
+   * them, or not yet.
+   */
+  async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
+    await this.kept.load()
+    const span = spanOf(range)
+    const keys = new Map<string, Uint8Array>()
+    for (const name of this.kept.items(range.list))
+      if (isIn(span, name)) keys.set(name, fromMapKey(name))
+    for (const key of this.overlay.keys(range.list, span)) keys.set(toMapKey(key), key)
+    return keys
+  }
+
+  /**
+   * True if the replica here counts as the whole list. That of a device does not: a device is often
+   * away, and then gets new writes before those that it has missed. So it goes by its span marks.
+   */
+  isReplicaWhole(list: Uint8Array): boolean {
+    const anyItem = itemKey(list, Uint8Array.of(0))
+    if (!this.#parts.protocol.hasReceived(anyItem)) return false
+    return this.#parts.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
+  }
+
+  /**
+   * Takes the owners' answer to a read. Returns the confirmed state, which is newer than the answer
+   * if a watch knows more.
+   */
+  applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
+    const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
+    this.noteArrival(key, record, isHere === true)
+    let inMemory: WholeRecord | undefined
+    for (const watch of this.watchesOf(key)) {
+      const result = watch.applyAnswer(key, answer)
+      inMemory ??= result
+    }
+    const confirmed = inMemory ?? answer
+    this.keep(key, confirmed, isHere === true && hasAll(answer, confirmed))
+    this.overlay.confirmed(key, record)
+    return confirmed
+  }
+
+  /**
+   * To be called before a record from owners is applied. A new item shows that the complete spans
+   * around it are outdated, except those within the `current` spans. This device's own writes are
+   * always shown on top, and show nothing of the kind.
+   */
+  noteArrival(
+    key: Uint8Array,
+    record: StoredRecord,
+    isInReplica: boolean,
+    current?: readonly Span[]
+  ): void {
+    if (!hasValue(record) || this.overlay.has(key)) return
+    const watches = this.watchesOf(key)
+    const spans = current ?? watches.flatMap(({ currentSpans = [] }) => currentSpans)
+    for (const watch of watches) watch.noteArrival?.(toMapKey(key), spans)
+    if (!isInReplica) this.kept.noteArrival(key, spans)
+  }
+
+  /**
+   * Stores the confirmed state of a key as a kept copy, unless the replica has it. That a key is
+   * absent is stored too, because the replica has no row to say so.
+   */
+  keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
+    this.#outdateDiskReads(key)
+    if (this.isLeftToReplica(key)) return this.kept.forget(key)
+    if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
+      this.kept.forget(key)
+    else this.kept.keep(key, record)
+  }
+
+  /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
+  confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
+    const record = withHiddenWritesNamed(written, this.#inMemory(key))
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
+    // The replica here gets the write from its coordinator.
+    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record, true)
+  }
+
+  /**
+   * Adds the writes from a read that too few owners have answered. Its caller is about to show
+   * them, so they must not be missing after a reload.
+   */
+  async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
+    if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
+    this.noteArrival(key, record, false)
+    this.#outdateDiskReads(key)
+    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
+    await this.kept.add(key, record)
+  }
+
+  /**
+   * Removes the kept copy of a delete that the owners have reaped. If the replica here has missed
+   * the delete and still has the value, the kept copy stays. Without it, the user would see the
+   * deleted item again.
+   */
+  forgetDelete(key: Uint8Array): void {
+    void this.kept.forgetIf(
+      key,
+      async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord)
+    )
+  }
+
+  /** The own writes of a key have changed. */
+  changed(key: Uint8Array): void {
+    for (const watch of this.watchesOf(key)) watch.ownWritesChanged(key)
+  }
+
+  /** The replica has stored a change of the key. */
+  replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
+    if (!hasValue(before) && this.#mayMissWrites(key)) this.noteArrival(key, record, false)
+    // The replica takes the place of the kept copy only once it has all of its writes. One that
+    // lags may get one write and still lack another, which the user has seen and would then lose.
+    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
+      void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
+    // The kept copy says that the key was absent, but this write has arrived since. Left there, the
+    // copy could hide the write (`wasDeletedBy`).
+    else if (this.kept.isAbsent(key)) this.kept.forget(key)
+    for (const watch of this.watchesOf(key)) watch.replicaStored(key)
+  }
+
+  /** For each of these items of one list, whether the replica here has all of its record. */
+  async areInReplica(
+    items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
+  ): Promise<readonly boolean[]> {
+    const list = items[0] && partsOf(items[0].key)?.[0]
+    if (list === undefined || !this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0))))
+      return []
+    try {
+      const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
+      return items.map(({ record }, index) =>
+        hasAll(rows[index] && decodeRow(rows[index]).record, record)
+      )
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      return []
+    }
+  }
+
+  #mayMissWrites(key: Uint8Array): boolean {
+    const { options, protocol } = this.#parts
+    if (protocol.isFullReplica) return false
+    return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
+  }
+
+  #inMemory(key: Uint8Array): WholeRecord | undefined {
+    for (const watch of this.watchesOf(key)) {
+      const record = watch.confirmed(key)
+      if (record !== undefined) return record
+    }
+    return undefined
+  }
+
+  async #fromDisk(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const name = toMapKey(key)
+    const diskRead = this.#diskReads.get(name) ?? { readers: 0, answers: 0 }
+    this.#diskReads.set(name, diskRead)
+    diskRead.readers += 1
+    try {
+      for (let tries = 1; ; tries++) {
+        const { answers } = diskRead
+        const found = await this.stored.confirmed(key)
+        if (answers === diskRead.answers || tries === diskReadTriesMax) return found?.record
+      }
+    } finally {
+      if (--diskRead.readers === 0) this.#diskReads.delete(name)
+    }
+  }
+
+  #outdateDiskReads(key: Uint8Array): void {
+    const diskRead = this.#diskReads.size === 0 ? undefined : this.#diskReads.get(toMapKey(key))
+    if (diskRead !== undefined) diskRead.answers += 1
+  }
+}
+
+/**
+ * If answers for a key never pause, a read of the disk must still end. The last try is at most one
+ * answer behind.
+ */
+const diskReadTriesMax = 3

@@ -1,0 +1,27 @@
+/**
+ * What the local view needs of this device's own writes, which it shows on top of the confirmed
+ * state.
+ */
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { Span } from './spans.ts'
+
+export interface OwnWrites {
+  /** The record with the key's own writes on top. It is `confirmed` itself if there are none. */
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord
+  has(key: Uint8Array): boolean
+  /** The items of a list, or of a span of it, that have own writes. */
+  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array>
+}
+
+export interface Overlay extends OwnWrites {
+  /**
+   * Is set while the watches are told of a large batch, step by step. They make no patch until it
+   * resolves, so that a live value changes once.
+   */
+  readonly showing?: Promise<unknown> | undefined
+  /**
+   * The owners have answered with this record, or with an empty one that the key is absent. The
+   * confirmed state has it already.
+   */
+  confirmed(key: Uint8Array, record: WholeRecord): void
+}

@@ -1,0 +1,161 @@
+/**
+ * What follows an acknowledgement: the entry gets its receipt, its callers get their answer, and the
+ * later entries of its key get its dot.
+ */
+import { keptStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
+import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { emptyRecord, nothingSeen } from '../../../dynamo/core/versions/record.ts'
+import { isRoomKey } from '../../../dynamo/core/room-key.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { hasServers } from '../../engine/driver/servers.ts'
+import type { OutboxEntry } from './entry.ts'
+import { Delivered, Held, Receipt } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { isProvisional } from './provisional.ts'
+import { noteArrival } from './retention.ts'
+import type { SenderParts } from './sender.ts'
+
+/** A restored server must judge the steps one by one again, so each keeps its spare copy. */
+const isKeptStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
+  endsStep && stage === 'delivered' && receipt?.isSpareCopy === true
+
+export class Acknowledgements {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+
+  constructor(parts: SenderParts, steps: OutboxSteps) {
+    this.#parts = parts
+    this.#steps = steps
+  }
+
+  /**
+   * The owners have acknowledged the entry's write, which may also be a direct write. `wasSent` is
+   * true if an earlier attempt may have been stored.
+   */
+  take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
+    this.#steps.invariants.mustHold()
+    const { dot, stamp, wallTime } = outcome
+    if (dot === undefined) return
+    this.#steps.invariants.assert(
+      entry.receipt === undefined,
+      'a write is acknowledged once per attempt'
+    )
+    // Owners that knew the write already have written nothing, so their answer has no time.
+    const isRepetition = wallTime === 0
+    const first = isRepetition ? this.#firstAttemptOf(entry) : undefined
+    const writtenAt = isRepetition
+      ? (first?.receipt?.wallTime ?? hybridTime(entry.madeAtMs, []))
+      : wallTime
+    const receipt = new Receipt(dot, stamp, writtenAt)
+    receipt.isUnreadRepetition = isRepetition
+    receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
+    // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
+    // Only with a caller's id can the first attempt have been another call.
+    if (isRepetition && !wasSent && entry.hasCallersRequestId)
+      this.#takeSeenOfFirstAttempt(entry, first, receipt)
+    const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
+    this.#becomeHeldOrDelivered(entry, receipt, outcome)
+    const w = Math.min(outcome.w, Math.max(outcome.n, 1))
+    const answer: PutOutcome = isFromOutbox
+      ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
+      : outcome
+    if (isFromOutbox) this.#steps.callers.acknowledged(entry, answer)
+    // The owners answer with a provisional dot if they know only the write's request id, because
+    // another write has superseded it. Nothing is left to show or to send.
+    if (isProvisional(dot)) return this.#steps.remove(entry)
+    this.#passOnDot(entry, answer)
+    if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
+    else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
+    this.#steps.storeAndShow(entry)
+    this.#steps.forgetOldest()
+  }
+
+  #firstAttemptOf(retry: OutboxEntry): OutboxEntry | undefined {
+    return this.#steps.entries
+      .of(retry.name)
+      .find(other => other.request === retry.request && other.receipt !== undefined)
+  }
+
+  /**
+   * A caller writes, reads the key again, and retries the write with the newer context. The owners
+   * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
+   * the write would hide them. Only an entry of the first attempt knows what that had seen.
+   */
+  #takeSeenOfFirstAttempt(
+    retry: OutboxEntry,
+    first: OutboxEntry | undefined,
+    receipt: Receipt
+  ): void {
+    retry.seen = first?.seen ?? nothingSeen
+    retry.follows = first?.follows ?? []
+    if (first !== undefined) receipt.readBack = first.receipt?.readBack
+    // Without such an entry, the write would stand beside the value that it has replaced. So it
+    // stays out of the view until it is read back, unless a screen has shown it already.
+    else if (!this.#steps.entries.contains(retry)) receipt.readBack = emptyRecord
+  }
+
+  #becomeHeldOrDelivered(
+    entry: OutboxEntry,
+    receipt: Receipt,
+    { durable, acknowledged }: PutOutcome
+  ): void {
+    const { protocol, options } = this.#parts
+    // The heartbeats of a room are worth nothing a moment later.
+    const isAtRisk = !options.durable && !isRoomKey(entry.key)
+    const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
+    receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
+    if (entry.isOfInbox && this.#steps.isDevice) this.#steps.keptActions.keep(entry)
+    receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
+    receipt.earlierEcho = entry.echo
+    noteArrival(this.#parts, receipt)
+    // A full replica keeps the write for good, so an absent server must not fill its outbox.
+    const isHeld = isAtRisk && !durable && hasServers(this.#parts) && !protocol.isFullReplica
+    this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
+  }
+
+  /**
+   * Gives an acknowledged write's dot to the later entries that have seen it, and takes out the
+   * entries that it has seen.
+   */
+  #passOnDot(entry: OutboxEntry, outcome: PutOutcome): void {
+    const others = this.#steps.entries.of(entry.name)
+    if (others.length === 1) return
+    for (const other of others) {
+      if (other === entry) continue
+      if (other.isBuiltOn(entry)) {
+        other.inherit(entry)
+        other.follows = other.follows.filter(request => request !== entry.request)
+        this.#steps.rows.update(other)
+      } else if (
+        other.stage !== 'refused' &&
+        (other.request === entry.request || (entry.hasSeen(other) && !isKeptStep(other)))
+      ) {
+        this.#steps.replace(other, entry)
+        this.#steps.callers.acknowledged(entry, outcome)
+      }
+    }
+    this.#squashOldestStep(entry)
+    // Owners keep no more siblings than this, so others have superseded the oldest.
+    const delivered = this.#steps.entries
+      .of(entry.name)
+      .filter(({ stage }) => stage === 'delivered')
+    for (const oldest of delivered.slice(0, -siblingsMax)) this.#steps.remove(oldest)
+  }
+
+  #squashOldestStep({ name }: OutboxEntry): void {
+    const steps = this.#steps.entries.of(name).filter(isKeptStep)
+    const [oldest, next] = steps
+    if (steps.length <= keptStepsMax || oldest === undefined || next?.hasSeen(oldest) !== true)
+      return
+    this.#steps.replace(oldest, next)
+    this.#steps.rows.update(next)
+  }
+
+  reachedServer(entry: OutboxEntry, receipt: Receipt): void {
+    this.#steps.entries.move(entry, new Delivered(receipt))
+    if (entry.standsInForKeptCopy) this.#steps.sender.verifySoon(entry)
+    this.#steps.storeAndShow(entry)
+    this.#steps.forgetOldest()
+  }
+}

@@ -1,0 +1,279 @@
+/**
+ * The calls that wait for entries of the outbox.
+ *
+ * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on
+ * this device, once its row is written: at once where the device knows that it is offline, and
+ * otherwise when an attempt fails, when no peer is reached after a second, or at the latest when
+ * half of its time is over. A call with `until: 'saved here'` waits for its row alone.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { waits } from '../../../dynamo/protocol/partition/routing.ts'
+import { aborted } from '../../engine/driver/calls.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { CheckedRequestOptions } from '../../engine/input/options.ts'
+import { writesPerStep } from '../../engine/runtime/time-slice.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Invariants } from './invariants.ts'
+import { provisionalDot } from './provisional.ts'
+
+/** How often the waiting calls are checked. One timer for all costs less than one for each. */
+const checkEveryMs = 50
+
+/** One call that waits for its write. */
+export class Caller {
+  /** The entry that has its write: its own, or one that has replaced that. */
+  entry: OutboxEntry
+  readonly request: RequestId
+  readonly options: CheckedRequestOptions
+  /** True if its write was made to a fresh read, as an update's is. */
+  readonly isEdit: boolean
+  readonly sinceMs: number
+  /** How long it waits for a connection. */
+  connectionWaitMs = 0
+  /** Whether its write is on the disk. An error says why the disk has not taken it. */
+  row: 'pending' | 'stored' | StoreError = 'pending'
+  /** True once an attempt to send its key has failed. */
+  hasAttemptFailed = false
+  isAnswered = false
+  resolve!: (outcome: PutOutcome) => void
+  reject!: (error: StoreError) => void
+  release: (() => void) | undefined
+
+  constructor(
+    entry: OutboxEntry,
+    request: RequestId,
+    options: CheckedRequestOptions,
+    isEdit: boolean,
+    sinceMs: number
+  ) {
+    this.entry = entry
+    this.request = request
+    this.options = options
+    this.isEdit = isEdit
+    this.sinceMs = sinceMs
+  }
+}
+
+interface CallerHooks {
+  /** A caller waits no longer, and relies on the entry to be sent. */
+  accepted(entry: OutboxEntry): void
+  /** When the disk last made progress (`OutboxRows.progressMs`). */
+  progressMs(): number
+  /** The outcome of a write that only this device has. */
+  storedHere(caller: Caller): PutOutcome
+  /** Neither the disk nor the network has taken the entry. */
+  failed(entry: OutboxEntry, failure: StoreError): void
+}
+
+const noCallers: readonly Caller[] = []
+
+export class Callers {
+  readonly #parts: Pick<Run, 'clock' | 'connectivity'>
+  readonly #hooks: CallerHooks
+  readonly #invariants: Invariants
+  /**
+   * By the number of their entry. An entry that was replaced keeps its callers until its row is
+   * written.
+   */
+  readonly #byEntry = new InFlightMap<number, readonly Caller[]>()
+  #cancel: (() => void) | undefined
+
+  constructor(
+    parts: Pick<Run, 'clock' | 'connectivity'>,
+    hooks: CallerHooks,
+    invariants: Invariants
+  ) {
+    this.#parts = parts
+    this.#hooks = hooks
+    this.#invariants = invariants
+  }
+
+  of({ number }: OutboxEntry): readonly Caller[] {
+    return this.#byEntry.get(number)?.filter(({ isAnswered }) => !isAnswered) ?? noCallers
+  }
+
+  /** How many entries have callers. */
+  get size(): number {
+    return this.#byEntry.size
+  }
+
+  /** True while a call waits for the disk. */
+  get awaitsRows(): boolean {
+    for (const callers of this.#byEntry.values())
+      if (callers.some(({ row, isAnswered }) => row === 'pending' && !isAnswered)) return true
+    return false
+  }
+
+  /** `request` is that of the entry, or of a write that it has replaced. */
+  wait(
+    entry: OutboxEntry,
+    request: RequestId,
+    options: CheckedRequestOptions,
+    isEdit: boolean
+  ): Promise<PutOutcome> {
+    const { clock, connectivity } = this.#parts
+    const { signal } = options
+    const caller = new Caller(entry, request, options, isEdit, clock.monotonicMs())
+    caller.connectionWaitMs = connectivity.isOnItsOwn ? 0 : waits.replyMs
+    this.#byEntry.set(entry.number, [...this.of(entry), caller])
+    this.#checkLater()
+    if (signal !== undefined) {
+      const onAbort = (): void => this.#rejectAndKeepWrite(caller, aborted(request, signal))
+      signal.addEventListener('abort', onAbort)
+      caller.release = () => signal.removeEventListener('abort', onAbort)
+    }
+    return new Promise((resolve, reject) => {
+      caller.resolve = resolve
+      caller.reject = reject
+    })
+  }
+
+  /** The callers of `earlier` now wait for `later`. */
+  transfer(earlier: OutboxEntry, later: OutboxEntry): void {
+    const callers = this.of(earlier)
+    for (const caller of callers) {
+      caller.entry = later
+      // A failure to store the earlier row says nothing about the later one.
+      if (caller.row !== 'stored') caller.row = 'pending'
+    }
+    if (callers.length > 0) this.#byEntry.set(later.number, [...callers, ...this.of(later)])
+  }
+
+  /** The entry's row was written, or with `failure` was not. */
+  rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
+    const callers = this.of(entry)
+    for (const caller of callers)
+      if (caller.row !== 'stored' && (failure === undefined || caller.entry === entry))
+        caller.row = failure ?? 'stored'
+    for (const caller of callers) this.#answerIfDue(caller)
+  }
+
+  /** The entry will not be acknowledged soon, so its callers wait only for the disk from now on. */
+  attemptFailed(entry: OutboxEntry): void {
+    const callers = this.of(entry)
+    for (const caller of callers) caller.hasAttemptFailed = true
+    for (const caller of callers) this.#answerIfDue(caller)
+  }
+
+  /** Takes the entry's callers out, to be answered by whoever takes them. */
+  take(entry: OutboxEntry): readonly Caller[] {
+    const callers = this.of(entry)
+    this.#byEntry.delete(entry.number)
+    for (const caller of callers) this.#markAnswered(caller)
+    return callers
+  }
+
+  /** Tells the entry's callers what the owners have answered. */
+  acknowledged(entry: OutboxEntry, outcome: PutOutcome): void {
+    for (const { request, resolve } of this.take(entry))
+      resolve(
+        request === outcome.request
+          ? outcome
+          : { ...outcome, request, dot: provisionalDot(request), siblings: 1 }
+      )
+  }
+
+  /** Of the thousands of callers of a batch, the next check answers those that one step cannot. */
+  answerAllDue(): void {
+    let answered = 0
+    // Once for all callers: reading the clock costs more than the rest of a check.
+    const nowMs = this.#parts.clock.monotonicMs()
+    for (const [number, callers] of [...this.#byEntry]) {
+      if (answered === 2 * writesPerStep) return
+      const own = callers.filter(({ entry, isAnswered }) => entry.number === number && !isAnswered)
+      try {
+        for (const caller of own) this.#answerIfDue(caller, nowMs)
+      } catch (error) {
+        return this.#invariants.rethrowUnlessBroken(error)
+      }
+      if (own.some(({ isAnswered }) => isAnswered)) answered++
+      if (callers.every(({ isAnswered }) => isAnswered)) this.#byEntry.delete(number)
+    }
+  }
+
+  /**
+   * The run ends. A call whose write is on the disk resolves, because the next run sends it. After
+   * a broken invariant that is not certain, and every call is rejected.
+   */
+  stop({ code, message }: StoreError): void {
+    this.#cancel?.()
+    for (const caller of [...this.#byEntry.values()].flat()) {
+      if (caller.row === 'stored' && this.#invariants.broken === undefined)
+        this.#resolveAsStoredHere(caller)
+      else this.#rejectAndKeepWrite(caller, indeterminateError(code, message, caller))
+    }
+  }
+
+  #checkLater(): void {
+    this.#cancel ??= this.#parts.clock.schedule(checkEveryMs, () => {
+      this.#cancel = undefined
+      this.answerAllDue()
+      if (this.#byEntry.size > 0) this.#checkLater()
+    })
+  }
+
+  #answerIfDue(caller: Caller, nowMs = this.#parts.clock.monotonicMs()): void {
+    if (caller.isAnswered) return
+    const { connectivity } = this.#parts
+    const { row, options, connectionWaitMs } = caller
+    const waitedMs = nowMs - caller.sinceMs
+    if (row === 'pending') {
+      // A caller that names its time means all of it, however well the disk is doing.
+      const progressMs = options.named.includes('timeoutMs') ? -Infinity : this.#hooks.progressMs()
+      return Math.min(waitedMs, nowMs - progressMs) < options.timeoutMs
+        ? undefined
+        : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
+    }
+    // Without the disk, the network is the only hope, and gets all of the time.
+    const storedWaitMs = options.until === 'saved here' ? 0 : options.timeoutMs / 2
+    const isLate = waitedMs >= (row === 'stored' ? storedWaitMs : options.timeoutMs)
+    const isCutOff =
+      !connectivity.isReaching && (waitedMs >= connectionWaitMs || connectivity.isOffline)
+    if (!caller.hasAttemptFailed && !isLate && !isCutOff) return
+    if (row === 'stored') this.#resolveAsStoredHere(caller)
+    else this.#hooks.failed(caller.entry, row)
+  }
+
+  #resolveAsStoredHere(caller: Caller): void {
+    if (caller.isAnswered) return
+    this.#invariants.assert(
+      caller.entry.stage === 'waiting',
+      'a call that resolves without an acknowledgement leaves a write that will be sent'
+    )
+    this.#markAnswered(caller)
+    this.#hooks.accepted(caller.entry)
+    caller.resolve(this.#hooks.storedHere(caller))
+  }
+
+  /** The call was aborted or has timed out. Its write may be stored already, so it goes on. */
+  #rejectAndKeepWrite(caller: Caller, error: StoreError): void {
+    if (caller.isAnswered) return
+    this.#markAnswered(caller)
+    if (this.#invariants.broken === undefined) this.#hooks.accepted(caller.entry)
+    caller.reject(error)
+  }
+
+  #markAnswered(caller: Caller): void {
+    caller.isAnswered = true
+    caller.release?.()
+  }
+}
+
+const diskHangs = 'The storage of this device did not answer in time, and no other peer did.'
+
+function indeterminateError(
+  code: StoreError['code'],
+  message: string,
+  { request }: Caller
+): StoreError {
+  const more =
+    'The write was not acknowledged; it may still become visible. ' +
+    'A retry with details.requestId cannot count twice.'
+  return new StoreError(code, `${message} ${more}`, {
+    outcome: 'indeterminate',
+    details: { requestId: request }
+  })
+}

@@ -1,0 +1,45 @@
+/**
+ * The second row of an entry under a model, with its own change. It is a meta row, because earlier
+ * releases take an entry's row with an unknown field for damaged. Without it the write is still sent.
+ */
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { count, list, nodeOf, pairs, parsed } from '../../crdt/dot-store.ts'
+import type { OutboxEntry } from './entry.ts'
+import { entryKey } from './entry-row.ts'
+import { ofDataTypes } from './own-changes.ts'
+
+export const changeRowPrefix: Uint8Array = metaKey('own-change/1/')
+
+export function changeRowKey(entry: OutboxEntry): Uint8Array {
+  return concatBytes(changeRowPrefix, entryKey(entry))
+}
+
+/** `undefined` if the entry needs no such row. */
+export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
+  const { request, endsStep, wasBuiltOnLost, change } = entry
+  if (change === undefined && !endsStep && !wasBuiltOnLost) return undefined
+  const plain = change && [change.version, change.isCreation, change.setsExpiry, [...change.leaves]]
+  return utf8(JSON.stringify([request, endsStep, wasBuiltOnLost, plain ?? null]))
+}
+
+/** False for a row of another write. An earlier release leaves the row, and uses its number again. */
+export function readChangeRow(entry: OutboxEntry, bytes: Uint8Array): boolean {
+  const isRead = ofDataTypes(() => {
+    const [request, endsStep, wasBuiltOnLost, change] = list(parsed(textOf(bytes) ?? ''), 4)
+    if (request !== entry.request) return false
+    entry.endsStep = endsStep === true
+    entry.wasBuiltOnLost = wasBuiltOnLost === true
+    if (change === null) return true
+    const [version, isCreation, setsExpiry, leaves] = list(change, 4)
+    entry.change = {
+      version: count(version),
+      isCreation: isCreation === true,
+      setsExpiry: setsExpiry === true,
+      leaves: new Map(pairs(leaves, values => nodeOf([values, []]).values))
+    }
+    return true
+  })
+  return isRead === true
+}

@@ -1,0 +1,56 @@
+/**
+ * Which unsent writes a new write replaces. A user who types offline makes a thousand edits of one
+ * key. Each contains the one before it, so only the last is stored and sent.
+ */
+import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import type { SenderParts } from './sender.ts'
+
+export class Coalescing {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+
+  constructor(parts: SenderParts, steps: OutboxSteps) {
+    this.#parts = parts
+    this.#steps = steps
+  }
+
+  /** The entries whose place the new entry of this write takes. */
+  replacedBy(entry: OutboxEntry, write: Write): readonly OutboxEntry[] {
+    const { entries, actions } = this.#steps
+    const seen = entries.of(entry.name).filter(other => entry.hasSeen(other))
+    for (const other of seen)
+      if (!other.endsStep && this.#isStep(entry, write, other)) this.#endStep(other)
+    // The delete of a batch may never be made.
+    if (entry.batch > 0 && entry.value === undefined) return []
+    return seen
+      .filter(
+        other => other.stage === 'waiting' && other.isReplaceable && !other.mayBeStoredElsewhere
+      )
+      .filter(other => !entry.isOfInbox || actions.mayReplace(other, entry))
+  }
+
+  /** True if the servers must judge `earlier` first, as the page did. */
+  #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
+    if (this.#parts.tickets?.isChecked !== true || entry.isOfInbox) return false
+    // As one write, a delete and an add would be an edit, which the role may lack.
+    if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
+    // The changes of two schema versions may have different units, and are rebased one by one.
+    const versions = [entry, earlier].flatMap(({ change }) => change?.version ?? [])
+    return (isStep === true || new Set(versions).size > 1) && this.#hasRoomForStep(entry)
+  }
+
+  /** Past these bounds a write is coalesced all the same, which is better than not to take it. */
+  #hasRoomForStep({ name }: OutboxEntry): boolean {
+    const { entries } = this.#steps
+    const { size, bytes } = entries.at.waiting
+    const isHalfFull = size > outboxWritesMax / 2 || bytes > outboxBytesMax / 2
+    return !isHalfFull && entries.of(name).length < unsentStepsMax
+  }
+
+  #endStep(entry: OutboxEntry): void {
+    entry.endsStep = true
+    this.#steps.rows.update(entry)
+  }
+}

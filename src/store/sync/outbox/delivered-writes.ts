@@ -1,0 +1,136 @@
+/**
+ * Do the owners still have what they have acknowledged? Each record that they send is compared with
+ * the entries of its key, and a write that they have lost is sent again (`README.md`, "After the
+ * acknowledgement").
+ */
+import { writeOf } from '../../../dynamo/core/versions/order.ts'
+import { afterPut } from '../../../dynamo/core/versions/puts.ts'
+import { isDeleted, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import { Waiting, type Receipt } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import {
+  isKeptForRestore,
+  isTooYoungToBeReaped,
+  mayHaveBeenReaped,
+  mayNotBeBackedUp
+} from './retention.ts'
+import type { SenderParts } from './sender.ts'
+
+export class DeliveredWrites {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+  readonly #entries: Entries
+
+  constructor(parts: SenderParts, steps: OutboxSteps) {
+    this.#parts = parts
+    this.#steps = steps
+    this.#entries = steps.entries
+  }
+
+  /**
+   * A read or a feed has brought the owners' record of the key. The key's entries are checked
+   * against it.
+   */
+  compareWith(key: Uint8Array, record: WholeRecord): void {
+    for (const entry of this.#entries.ofKey(key)) {
+      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
+      if (entry.state.stage !== 'delivered') continue
+      const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
+      if (mayHaveBeenReaped(this.#parts, entry)) this.#compareOld(entry, record)
+      else if (!isSpareCopy && !isUnreadRepetition) continue
+      else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)
+      else this.foundAtOwners(entry, record)
+    }
+  }
+
+  #compareOld(entry: OutboxEntry, record: WholeRecord): void {
+    if (this.#steps.mayBeLost(entry)) return
+    const isCurrent = record.siblings.some(({ request }) => request === entry.request)
+    if (!isKeptForRestore(this.#parts, entry) || !isCurrent) this.#steps.remove(entry)
+  }
+
+  /**
+   * A feed shows a write whose acknowledgement is missing, and then another user's write that
+   * supersedes it. That record no longer names the first write, so only the echo tells that it is
+   * superseded. The row gets the echo now, or the write would be shown again after a reload.
+   */
+  #noteEcho(entry: OutboxEntry, record: WholeRecord): void {
+    entry.noteEcho(record)
+    if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
+      this.#steps.rows.update(entry)
+  }
+
+  /** The owners' record has the entry's write, or a write that has superseded it. */
+  foundAtOwners(entry: OutboxEntry, record: WholeRecord): void {
+    if (entry.state.stage !== 'delivered') return
+    const { receipt } = entry.state
+    const wasRepetition = receipt.isUnreadRepetition
+    receipt.isUnreadRepetition = receipt.isUnreadResend = false
+    this.#steps.sender.markVerified(entry)
+    if (wasRepetition) this.#steps.rows.update(entry)
+    if (record.siblings.some(({ request }) => request === entry.request)) {
+      if (wasRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+      return
+    }
+    // The write replaced a value, and has expired since. No device keeps the delete of an expiry.
+    // If a server is now restored from an old backup, only this write can take that value away
+    // again.
+    if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
+    // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
+    // from her.
+    const isChecked = this.#parts.tickets?.isChecked === true && !entry.isOfInbox
+    if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
+    // The later edit may be the back end's, of which no device has a copy.
+    if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return
+    // The write is superseded, so a spare copy of it saves nothing.
+    receipt.isSpareCopy = false
+    // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
+    // would then show the deleted value again.
+    if (wasRepetition && isDeleted(record)) this.#steps.remove(entry)
+    else this.#steps.rows.update(entry)
+  }
+
+  /** A fresh read lacks an acknowledged write. If the owners have lost it, it is sent again. */
+  missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
+    if (entry.stage === 'delivered') {
+      if (this.#wasDeletedAndReaped(entry, receipt)) return this.#steps.remove(entry)
+      // This is no spare copy, so it is not sent again. It leaves the view by itself in a moment.
+      if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
+    }
+    this.#parts.metrics.count('outbox.resent')
+    const state = new Waiting(true)
+    state.isResend = true
+    state.echo = receipt.earlierEcho
+    entry.mayBeStoredElsewhere = true
+    if (!receipt.mayBeOfOtherAttempt) {
+      // So the owners' watermark includes this write (`dynamo/core/versions/lost-dots.ts`).
+      const context = afterPut(entry.seen.context, receipt.dot, receipt.stamp)
+      entry.seen = { ...entry.seen, context }
+      entry.nameFormerDot(receipt.dot)
+    }
+    // A loaded spare copy has no place. It must not hold up an earlier entry of its key, which it waits for.
+    for (const { number, place } of this.#entries.of(entry.name))
+      if (number < entry.number) entry.place = Math.max(entry.place, place)
+    this.#entries.move(entry, state)
+    this.#steps.storeAndShow(entry)
+  }
+
+  /**
+   * Why does a read lack a delivered write? Either the owners have lost it, and it must be sent
+   * again. Or somebody has deleted it and the tombstone is reaped, and sending would bring it back.
+   *
+   * Usually the age of the acknowledgement tells. That of a repetition does not, since the write
+   * itself may be much older. So such a write is sent once more. Owners that had lost it write it
+   * anew. If they still know it, and a read lacks it again, it was deleted.
+   */
+  #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
+    if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
+    if (mayHaveBeenReaped(this.#parts, entry)) return true
+    const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
+    return (
+      receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)
+    )
+  }
+}

@@ -1,0 +1,58 @@
+/** The writes that are stored while their final form waits for a read (`README.md`, "Drafts"). */
+import type { TabCall } from '../../engine/input/options.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import { asDraft, Waiting } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+
+export class Drafts {
+  readonly #steps: OutboxSteps
+  /** The drafts that still need their rows. */
+  readonly #drafts = new Set<OutboxEntry>()
+
+  constructor(steps: OutboxSteps) {
+    this.#steps = steps
+  }
+
+  /**
+   * Stores a write whose final form depends on an answer of the owners. It is not sent, and is not
+   * in the local view: only the calling tab shows the edit meanwhile. The final form takes its
+   * place. If the run ends before, the next one finds the draft as an ordinary entry.
+   */
+  store(write: Write, calls: readonly TabCall[]): OutboxEntry {
+    const draft = this.#steps.maker.entryOf(write)
+    this.#steps.mustHaveRoom(draft.bytes)
+    const stopReason = this.#steps.stopReason()
+    if (stopReason !== undefined) throw stopReason
+    draft.place = this.#steps.entries.at.waiting.order.placeFor([draft.key])
+    draft.marks = calls.map(call => this.#steps.taken.markOf(call, write.key, write.request))
+    this.#steps.entries.move(draft, asDraft)
+    this.#drafts.add(draft)
+    this.#steps.rows.update(draft)
+    return draft
+  }
+
+  /** Deletes a draft that no write has taken the place of. */
+  async drop(draft: OutboxEntry): Promise<void> {
+    if (!this.#drafts.delete(draft)) return
+    this.#steps.taken.takeBack(draft.marks.filter(({ isTaken }) => !isTaken))
+    await this.#steps.rows.save(draft)
+  }
+
+  /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
+  enter(draft: OutboxEntry): void {
+    if (this.#steps.stopReason() !== undefined || !this.#drafts.delete(draft)) return
+    for (const mark of draft.marks) mark.isTaken = true
+    this.#steps.entries.move(draft, new Waiting(true))
+    this.#steps.storeAndShow(draft)
+    this.#steps.sender.wake(draft.name, false)
+  }
+
+  /** The final form has entered the outbox, and takes the draft's row. */
+  replace(draft: OutboxEntry, entry: OutboxEntry): void {
+    if (this.#drafts.delete(draft)) this.#steps.rows.replace(draft, entry)
+  }
+
+  needsRow(draft: OutboxEntry): boolean {
+    return this.#drafts.has(draft)
+  }
+}

@@ -1,0 +1,270 @@
+/**
+ * The entries of an outbox in memory, and what they make of a confirmed record. It needs no running
+ * peer, so early reads use it too.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { assert } from '../../../dynamo/core/errors.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import { valueBytes, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { OwnWrites } from '../local/overlay.ts'
+import { isIn as isInSpan, spanOf, type Span } from '../local/spans.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import { isStoredStage, nextStages, type EntryState } from './entry-state.ts'
+import type { Asserting } from './invariants.ts'
+import { SendOrder } from './send-order.ts'
+import { sharedScopesOf } from './sync-scopes.ts'
+
+const none: readonly OutboxEntry[] = []
+
+interface BatchEntries {
+  readonly puts: ReadonlySet<OutboxEntry>
+  readonly deletes: ReadonlySet<OutboxEntry>
+}
+
+const noBatch: BatchEntries = { puts: new Set(), deletes: new Set() }
+
+/** The entries at one stage, in the order in which they reached it. */
+class StageEntries {
+  readonly entries = new InFlightMap<number, OutboxEntry>()
+  /** Bytes of their keys and values, and of the records that were read back for them. */
+  bytes = 0
+
+  get size(): number {
+    return this.entries.size
+  }
+
+  add(entry: OutboxEntry): void {
+    this.entries.set(entry.number, entry)
+    this.bytes += entry.bytes + recordBytes(entry.receipt?.readBack)
+  }
+
+  delete(entry: OutboxEntry): void {
+    if (this.entries.delete(entry.number))
+      this.bytes -= entry.bytes + recordBytes(entry.receipt?.readBack)
+  }
+}
+
+/**
+ * The sync state asks whether a list or a Yjs document has an entry that is not delivered. A screen
+ * asks at each render, so the answer must not take a walk through a week of offline work.
+ */
+class UndeliveredEntries extends StageEntries {
+  readonly #byScope = new Map<string, InFlightMap<number, OutboxEntry>>()
+  readonly #byBatch = new Map<number, Record<keyof BatchEntries, Set<OutboxEntry>>>()
+
+  /** The entries with this `OutboxEntry.batch`. */
+  ofBatch(batch: number): BatchEntries {
+    return this.#byBatch.get(batch) ?? noBatch
+  }
+
+  /** The oldest entry that has this among its `sharedScopesOf`. */
+  oldestIn(scope: string): OutboxEntry | undefined {
+    return this.#byScope.get(scope)?.oldest
+  }
+
+  override add(entry: OutboxEntry): void {
+    super.add(entry)
+    for (const scope of sharedScopesOf(entry.key)) {
+      const entries = this.#byScope.get(scope) ?? new InFlightMap<number, OutboxEntry>()
+      entries.set(entry.number, entry)
+      this.#byScope.set(scope, entries)
+    }
+    if (entry.batch === 0) return
+    const batch = this.#byBatch.get(entry.batch) ?? { puts: new Set(), deletes: new Set() }
+    batch[entry.value === undefined ? 'deletes' : 'puts'].add(entry)
+    this.#byBatch.set(entry.batch, batch)
+  }
+
+  override delete(entry: OutboxEntry): void {
+    super.delete(entry)
+    for (const scope of sharedScopesOf(entry.key)) {
+      const entries = this.#byScope.get(scope)
+      if (entries?.delete(entry.number) === true && entries.size === 0) this.#byScope.delete(scope)
+    }
+    const batch = this.#byBatch.get(entry.batch)
+    if (batch === undefined) return
+    batch[entry.value === undefined ? 'deletes' : 'puts'].delete(entry)
+    if (batch.puts.size + batch.deletes.size === 0) this.#byBatch.delete(entry.batch)
+  }
+}
+
+class WaitingEntries extends UndeliveredEntries {
+  readonly order = new SendOrder()
+
+  override add(entry: OutboxEntry): void {
+    super.add(entry)
+    this.order.add(entry)
+  }
+
+  override delete(entry: OutboxEntry): void {
+    super.delete(entry)
+    this.order.delete(entry)
+  }
+}
+
+export class Entries implements OwnWrites {
+  readonly at: {
+    readonly waiting: WaitingEntries
+    readonly held: UndeliveredEntries
+    readonly delivered: StageEntries
+    readonly refused: UndeliveredEntries
+  } = {
+    waiting: new WaitingEntries(),
+    held: new UndeliveredEntries(),
+    delivered: new StageEntries(),
+    refused: new UndeliveredEntries()
+  }
+  /** Hears that an entry has moved to another stage, or has left. It must change nothing. */
+  onMove: ((entry: OutboxEntry) => void) | undefined
+  readonly #byKey = new InFlightMap<string, readonly OutboxEntry[]>()
+  readonly #isTooOldToShow: (delivered: OutboxEntry) => boolean
+  readonly #invariants: Asserting
+
+  /**
+   * A delivered write `isTooOldToShow` once somebody may have deleted it, and the owners may have
+   * reaped the tombstone. Nothing would hide the write then, and the user would see it come back.
+   */
+  constructor(
+    isTooOldToShow: (delivered: OutboxEntry) => boolean,
+    invariants: Asserting = { assert }
+  ) {
+    this.#isTooOldToShow = isTooOldToShow
+    this.#invariants = invariants
+  }
+
+  /** The entries of a key in their order. `name` is the key by {@link toMapKey}. */
+  of(name: string): readonly OutboxEntry[] {
+    return this.#byKey.get(name) ?? none
+  }
+
+  ofKey(key: Uint8Array): readonly OutboxEntry[] {
+    return this.#byKey.size === 0 ? none : this.of(toMapKey(key))
+  }
+
+  /** The unsent edits that contain this one. */
+  builtOn(entry: OutboxEntry): readonly OutboxEntry[] {
+    return this.of(entry.name).filter(other => other.isBuiltOn(entry))
+  }
+
+  contains(entry: OutboxEntry): boolean {
+    return this.#atStageOf(entry)?.entries.get(entry.number) === entry
+  }
+
+  /** True for a delete of a batch whose other writes are not all acknowledged. */
+  awaitsPuts({ batch, value }: OutboxEntry): boolean {
+    if (batch === 0 || value !== undefined) return false
+    return this.at.waiting.ofBatch(batch).puts.size + this.at.refused.ofBatch(batch).puts.size > 0
+  }
+
+  /** Adds an entry that has its stage already: it was loaded, or was taken out for a while. */
+  add(entry: OutboxEntry): void {
+    const others = this.#byKey.get(entry.name)
+    this.#invariants.assert(isStoredStage(entry.stage), 'an outbox entry has a stage with a row')
+    this.#invariants.assert(others?.includes(entry) !== true, 'an entry is in the outbox once')
+    this.#byKey.set(entry.name, others === undefined ? [entry] : [...others, entry].sort(byNumber))
+    this.#atStageOf(entry)?.add(entry)
+  }
+
+  remove(entry: OutboxEntry): void {
+    const others = this.of(entry.name).filter(other => other !== entry)
+    if (others.length === 0) this.#byKey.delete(entry.name)
+    else this.#byKey.set(entry.name, others)
+    this.#atStageOf(entry)?.delete(entry)
+    this.onMove?.(entry)
+  }
+
+  /** Takes an entry to its next stage, and so into the outbox or out of it, as that stage needs. */
+  move(entry: OutboxEntry, state: EntryState): void {
+    if (!nextStages[entry.stage].includes(state.stage))
+      this.#invariants.assert(false, `no ${entry.stage} outbox entry becomes ${state.stage}`)
+    const [wasIn, isIn] = [this.contains(entry), isStoredStage(state.stage)]
+    if (wasIn && isIn) this.#atStageOf(entry)?.delete(entry)
+    else if (wasIn) this.remove(entry)
+    entry.state = state
+    if (wasIn && isIn) this.#atStageOf(entry)?.add(entry)
+    else if (isIn) this.add(entry)
+    this.onMove?.(entry)
+  }
+
+  /** Gives a waiting entry its rebased form. The entries that are built on it stay so. */
+  rewrite(
+    entry: OutboxEntry,
+    { value, seen, request, expiresAtMs }: Omit<Write, 'key' | 'isUpdate'>
+  ): void {
+    this.#invariants.assert(entry.stage === 'waiting', 'only an unsent write is rebased')
+    this.at.waiting.bytes += (value?.length ?? 0) - (entry.value?.length ?? 0)
+    for (const later of this.builtOn(entry))
+      later.follows = [...new Set([request, ...later.follows])]
+    entry.request = request
+    entry.follows = []
+    entry.value = value
+    entry.seen = seen
+    entry.expiresAtMs = expiresAtMs
+  }
+
+  /** Shows this record in place of the write of an acknowledged entry. */
+  setReadBack(entry: OutboxEntry, record: WholeRecord): void {
+    const { receipt } = entry
+    const atStage = this.contains(entry) ? this.#atStageOf(entry) : undefined
+    if (receipt === undefined || atStage === undefined) return
+    atStage.bytes += recordBytes(record) - recordBytes(receipt.readBack)
+    receipt.readBack = record
+  }
+
+  /** The entries that are not delivered, oldest first. */
+  undelivered(): readonly OutboxEntry[] {
+    return [this.at.waiting, this.at.held, this.at.refused]
+      .flatMap(({ entries }) => [...entries.values()])
+      .sort(byNumber)
+  }
+
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
+    let record = confirmed
+    for (const entry of this.ofKey(key)) {
+      // After a reload, a kept copy may be the only record that still names the write. If the next
+      // record has a delete of it, only the echo keeps the write from coming back beside that.
+      entry.noteEcho(confirmed)
+      const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
+      if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
+      if (isOnTop) record = entry.onTopOf(record)
+    }
+    return record
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.ofKey(key).some(entry => this.#isShown(entry))
+  }
+
+  /**
+   * Also the keys whose writes are too old to show: a watch may still show such a write, and drops
+   * it when the outbox is asked about its key.
+   */
+  keys(list: Uint8Array, span: Span = spanOf({ list })): Iterable<Uint8Array> {
+    const keys: Uint8Array[] = []
+    for (const [name, entries] of this.#byKey) {
+      const shown = isInSpan(span, name)
+        ? entries.find(({ stage }) => stage !== 'refused')
+        : undefined
+      if (shown !== undefined) keys.push(shown.key)
+    }
+    return keys
+  }
+
+  /** A kept copy is shown at any age, and so is an entry that stands in for one. */
+  #isShown(entry: OutboxEntry): boolean {
+    if (entry.stage !== 'delivered') return entry.stage !== 'refused'
+    return entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)
+  }
+
+  #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {
+    return isStoredStage(stage) ? this.at[stage] : undefined
+  }
+}
+
+function recordBytes(record: WholeRecord | undefined): number {
+  return record === undefined ? 0 : valueBytes(record)
+}
+
+function byNumber(a: OutboxEntry, b: OutboxEntry): number {
+  return a.number - b.number
+}

@@ -1,0 +1,85 @@
+/** Makes the entry of a write: gives it its number, and links it to the entries that it has seen. */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { supersededWritesMax } from '../../../dynamo/core/limits.ts'
+import { covers } from '../../../dynamo/core/versions/causal-context.ts'
+import { lacksBackupDot } from './backup-dots.ts'
+import type { Entries } from './entries.ts'
+import { OutboxEntry, type Write } from './entry.ts'
+import { ownChangeOf } from './own-changes.ts'
+import { isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
+import type { SenderParts } from './sender.ts'
+
+export class EntryMaker {
+  readonly #parts: SenderParts
+  readonly #entries: Entries
+  #lastNumber = 0
+
+  constructor(parts: SenderParts, entries: Entries) {
+    this.#parts = parts
+    this.#entries = entries
+  }
+
+  /** An earlier run has made this entry, so new entries come after it. */
+  loaded(entry: OutboxEntry): void {
+    this.#lastNumber = Math.max(this.#lastNumber, entry.number)
+  }
+
+  /**
+   * Makes a new entry, which is not in the outbox yet. Its writer may have seen writes of this
+   * outbox that have no real dot. The entry names those by their request ids (`provisional.ts`).
+   */
+  entryOf(
+    write: Write,
+    {
+      hasCallersRequestId = false,
+      madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
+    }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
+  ): OutboxEntry {
+    const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
+    entry.seen = withoutProvisional(write.seen)
+    entry.change = ownChangeOf(this.#parts.protocol.peerId, write)
+    const [others, { context }] = [this.#entries.of(entry.name), write.seen]
+    // The writer may also have seen an entry under its real dot. That is enough, except in two
+    // cases.
+    // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits
+    //    it. An echo is seldom stored, so after a reload nothing would link that dot to the earlier
+    //    entry, and the user would see both values. So this entry names the earlier one as well.
+    // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
+    const seenByRealDot = others.filter(
+      other =>
+        other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other)
+    )
+    if (entry.seen === write.seen && seenByRealDot.length === 0) return entry
+    const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
+    const isSeenWithoutDot = ({ request }: OutboxEntry): boolean =>
+      named.includes(request) || covers(write.seen.context, provisionalDot(request))
+    const seen = others.filter(
+      other =>
+        other.request !== write.request &&
+        (isSeenWithoutDot(other) || seenByRealDot.includes(other))
+    )
+    for (const other of seen) entry.inherit(other)
+    const undotted = seen
+      .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
+      .reverse()
+    const follows = new Set([...undotted, ...named, ...seen.flatMap(other => other.follows)])
+    follows.delete(write.request)
+    entry.follows = [...follows].slice(0, Math.max(undotted.length, supersededWritesMax))
+    return entry
+  }
+
+  /**
+   * The owners may know the id that a caller has chosen, and would then drop the write as a retry.
+   * The unsent edits that the entry replaces would be lost with it. So it goes under a fresh id.
+   */
+  withFreshRequestId(entry: OutboxEntry): OutboxEntry {
+    const { protocol, random } = this.#parts
+    const { key, seen, value, expiresAtMs, follows } = entry
+    const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
+    const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })
+    renamed.follows = [entry.request, ...follows]
+    renamed.change = entry.change
+    return renamed
+  }
+}

@@ -1,0 +1,171 @@
+/** The row of an entry: `o` and the entry's number. */
+import { pooledCopy, pooledBytes } from '../../../dynamo/core/bytes/pooled-bytes.ts'
+import { Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { identifierBytes, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { frameBytesMax, valueBytesMax } from '../../../dynamo/core/limits.ts'
+import { readDot, writeDot } from '../../../dynamo/core/versions/context-codec.ts'
+import { readSeen, writeSeen } from '../../../dynamo/core/versions/record-codec.ts'
+import type { StorageRow } from '../../../dynamo/ports/storage.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import {
+  bool,
+  bytes,
+  codecOf,
+  hex,
+  list,
+  needed,
+  nested,
+  optionalBytes,
+  rowCodec,
+  uint,
+  word,
+  type ValuesOf
+} from '../../../dynamo/protocol/wire/fields.ts'
+import { OutboxEntry } from './entry.ts'
+import {
+  Delivered,
+  Held,
+  isStoredStage,
+  Receipt,
+  refusalReasons,
+  Refused,
+  storedStages,
+  Waiting,
+  type EntryState
+} from './entry-state.ts'
+import { hasProvisionalDots, isProvisional } from './provisional.ts'
+
+const numberBytes = 6
+
+const fields = {
+  key: needed(bytes(1, frameBytesMax)),
+  seen: needed(nested(2, 'Seen', writeSeen, readSeen)),
+  value: optionalBytes(3, valueBytesMax),
+  request: hex<RequestId>(4, identifierBytes.request),
+  isUpdate: bool(5),
+  expiresAtMs: uint(6),
+  madeAtMs: uint(7),
+  follows: list(hex<RequestId>(8, identifierBytes.request)),
+  stage: word(9, storedStages),
+  mayBeStoredElsewhere: bool(10),
+  /** The place in `refusalReasons`, counted from 1. */
+  reason: uint(11, refusalReasons.length),
+  dot: nested(12, 'Dot', writeDot, readDot),
+  // An entry has either a receipt, or a place and a batch, so they share two fields. Release 0.2.0
+  // takes a row with an unknown field for damaged, and ignores these two in a row without a dot.
+  stampOrPlace: uint(13),
+  wallTimeOrBatch: uint(14),
+  wallMs: uint(15),
+  clusterMs: uint(16),
+  echo: nested(17, 'Dot', writeDot, readDot),
+  isUnreadRepetition: bool(18),
+  series: list(hex<RequestId>(19, identifierBytes.request)),
+  /** Only in the row of a write that a model has rejected, which no earlier release stores. */
+  words: optionalBytes(20, frameBytesMax)
+}
+const entryRow = rowCodec('an entry of the outbox', fields)
+/** Rows are encoded one at a time and then copied, so small ones share a buffer. */
+const scratch = {
+  codec: codecOf('an entry of the outbox', fields),
+  out: new Writer(),
+  bytesMax: 64 * 1024
+} as const
+
+export function entryKey({ number }: OutboxEntry): Uint8Array {
+  const key = pooledBytes(1 + numberBytes)
+  key.set(prefixes.outbox)
+  for (let at = numberBytes, rest = number; rest > 0; at--, rest = Math.floor(rest / 256))
+    key[at] = rest % 256
+  return key
+}
+
+export function encodeEntry(entry: OutboxEntry): Uint8Array {
+  const {
+    key,
+    seen,
+    value,
+    request,
+    isUpdate,
+    expiresAtMs,
+    madeAtMs,
+    follows,
+    series,
+    state,
+    mayBeStoredElsewhere,
+    receipt,
+    echo
+  } = entry
+  const {
+    stamp: stampOrPlace = entry.place,
+    wallTime: wallTimeOrBatch = entry.batch,
+    wallMs = 0,
+    clusterMs = 0,
+    isUnreadRepetition = false
+  } = receipt ?? {}
+  const reason = state.stage === 'refused' ? refusalReasons.indexOf(state.reason) + 1 : 0
+  const row: ValuesOf<typeof fields> = {
+    key,
+    seen,
+    value,
+    request,
+    isUpdate,
+    expiresAtMs,
+    madeAtMs,
+    follows,
+    series,
+    // The next run takes a draft for an ordinary write.
+    stage: isStoredStage(state.stage) ? state.stage : 'waiting',
+    mayBeStoredElsewhere,
+    reason,
+    words: state.stage === 'refused' ? state.words : undefined,
+    dot: receipt,
+    stampOrPlace,
+    wallTimeOrBatch,
+    wallMs,
+    clusterMs,
+    echo,
+    isUnreadRepetition
+  }
+  if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
+  scratch.out.reset()
+  scratch.codec.write(scratch.out, row)
+  return pooledCopy(scratch.out.view())
+}
+
+/** `undefined` for a row that the outbox cannot have written. */
+export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined {
+  const row = entryRow.decode(value.slice())
+  if (row === undefined || key.length !== 1 + numberBytes) return undefined
+  const state = stateOf(row)
+  if (state === undefined || hasProvisionalDots(row.seen.context)) return undefined
+  const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
+  const entry = new OutboxEntry(number, row, row.madeAtMs)
+  entry.state = state
+  entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
+  entry.follows = row.follows
+  entry.series = row.series
+  if (row.dot === undefined) [entry.place, entry.batch] = [row.stampOrPlace, row.wallTimeOrBatch]
+  return entry
+}
+
+/** `undefined` if the row's fields do not fit its stage. */
+function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
+  const { stage, dot } = row
+  const reason = refusalReasons[row.reason - 1]
+  if ((stage === 'refused') !== (reason !== undefined)) return undefined
+  if (stage === 'waiting' || stage === 'refused') {
+    if (dot !== undefined) return undefined
+    // The write is accepted, because its caller has gone with the run that stored it.
+    const waiting = new Waiting(true)
+    waiting.echo = row.echo
+    return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
+  }
+  if (dot === undefined || isProvisional(dot)) return undefined
+  const receipt = new Receipt(dot, row.stampOrPlace, row.wallTimeOrBatch)
+  receipt.wallMs = row.wallMs
+  receipt.clusterMs = row.clusterMs
+  receipt.isUnreadRepetition = row.isUnreadRepetition
+  // Once a repetition has been read, its row no longer says that it was one. So any update may be.
+  receipt.mayBeOfOtherAttempt = row.isUpdate
+  return stage === 'held' ? new Held(receipt) : new Delivered(receipt)
+}

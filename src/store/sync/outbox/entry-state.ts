@@ -1,0 +1,201 @@
+/**
+ * The stages of an outbox entry, and what an entry knows at each. `README.md` has the diagram.
+ *
+ * The states are classes and not literals, for the reason given in
+ * `dynamo/core/containers/in-flight-map.ts`.
+ */
+import { emptyContext, type CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
+import type { Dot } from '../../../dynamo/core/versions/dot.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+
+export type EntryState = New | Draft | Waiting | Held | Delivered | Refused | Withdrawn
+export type Stage = EntryState['stage']
+
+/** The stages that can follow each stage. `Entries.move` asserts that no other does. */
+export const nextStages: Readonly<Record<Stage, readonly Stage[]>> = {
+  // A direct write goes past the outbox, and enters it only with its acknowledgement.
+  new: ['draft', 'waiting', 'held', 'delivered'],
+  draft: ['waiting'],
+  waiting: ['held', 'delivered', 'refused', 'withdrawn'],
+  // An acknowledged write waits again if a read shows that the owners have lost it.
+  held: ['delivered', 'waiting'],
+  delivered: ['waiting'],
+  refused: ['waiting'],
+  // The disk was full, and the call failed while an attempt was under way. That attempt succeeded.
+  withdrawn: ['held', 'delivered']
+}
+
+/** The stages of the entries that are in the outbox. A row stores the place in this list. */
+export const storedStages = ['waiting', 'held', 'delivered', 'refused'] as const
+export type StoredStage = (typeof storedStages)[number]
+
+export function isStoredStage(stage: Stage): stage is StoredStage {
+  return stage !== 'new' && stage !== 'draft' && stage !== 'withdrawn'
+}
+
+/** The answers of owners that trying again does not change. */
+export const refusalReasons = [
+  'forbidden',
+  'max-keys',
+  'too-many-siblings',
+  'list-full',
+  'rejected'
+] as const
+export type RefusalReason = (typeof refusalReasons)[number]
+
+/** The entry has just been made, and is not in the outbox yet. */
+interface New {
+  readonly stage: 'new'
+}
+
+/**
+ * The entry stands in for a write that cannot be made until the owners have answered a read. It is
+ * stored, but neither shown nor sent. Its row says `waiting`, so the next run would send it.
+ */
+interface Draft {
+  readonly stage: 'draft'
+}
+
+/** The entry's call has failed, and the entry has left the outbox. */
+interface Withdrawn {
+  readonly stage: 'withdrawn'
+}
+
+export const asNew: New = { stage: 'new' }
+export const asDraft: Draft = { stage: 'draft' }
+export const asWithdrawn: Withdrawn = { stage: 'withdrawn' }
+
+/** No peer has acknowledged the write. It is shown, and sent when its turn comes. */
+export class Waiting {
+  readonly stage = 'waiting'
+  /**
+   * True if the application relies on the write being sent, because its call has resolved or has
+   * stopped waiting. A failure can then no longer be reported by rejecting the call.
+   */
+  isAccepted: boolean
+  /**
+   * The write's dot, if a read or a feed has shown the write before its acknowledgement arrived.
+   * Once another write has superseded it, a feed no longer names it. Only this dot then tells that
+   * it must not be shown beside the newer value.
+   */
+  echo: Dot | undefined
+  /** True if the write had been acknowledged, and a read then showed that the owners lack it. */
+  isResend = false
+  /** True if the entry was made in this run, and no later entry has continued its series. */
+  isEndOfSeries = false
+  /** True until the commit of its batch has ended. If that fails, nothing must have been sent. */
+  awaitsCommit = false
+  /** How often `rebasing.ts` has sent the write again since it was last refused. */
+  rebases = 0
+  /** What the owners had when it last did so. */
+  lastRead: CausalContext = emptyContext
+  /** True if it was rejected, and only removes what the owners have lost. No later edit needs it. */
+  onlyRemovesLost = false
+
+  constructor(isAccepted: boolean) {
+    this.isAccepted = isAccepted
+  }
+}
+
+/** Peers have acknowledged the write, but none that is durable, although the cluster has one. */
+export class Held {
+  readonly stage = 'held'
+  readonly receipt: Receipt
+
+  constructor(receipt: Receipt) {
+    this.receipt = receipt
+  }
+}
+
+/** The write is as safe as the cluster can make it. */
+export class Delivered {
+  readonly stage = 'delivered'
+  readonly receipt: Receipt
+  /**
+   * True if the write was last shown on top of a confirmed state that lacks it, as when its kept
+   * copy was evicted. This entry is then all that the screen has of the write.
+   */
+  isShownWithoutCopy = false
+
+  constructor(receipt: Receipt) {
+    this.receipt = receipt
+  }
+}
+
+/** The owners will not take the write. It is not shown, and waits for `retry()` or `discard()`. */
+export class Refused {
+  readonly stage = 'refused'
+  readonly reason: RefusalReason
+  /** The state that the entry had, and to which a retry takes it back. */
+  readonly before: Waiting
+  /** What the application's check has said of a `rejected` write, in UTF-8. */
+  readonly words: Uint8Array | undefined
+
+  constructor(reason: RefusalReason, before: Waiting, words?: Uint8Array) {
+    this.words = words
+    this.reason = reason
+    this.before = before
+  }
+}
+
+/** The place of a write in its key's history, as a coordinator assigns it. */
+export interface Version {
+  readonly dot: Dot
+  readonly stamp: number
+  readonly wallTime: number
+}
+
+/** The acknowledgement of a write, and what has been learned of the write since. */
+export class Receipt implements Dot, Version {
+  readonly actor: Dot['actor']
+  readonly counter: number
+  readonly stamp: number
+  readonly wallTime: number
+
+  // When the acknowledgement arrived (`retention.ts`).
+  wallMs = 0
+  clusterMs = 0
+  /** For a receipt of an earlier run, this is long ago. */
+  monotonicMs = Number.NEGATIVE_INFINITY
+  /** How often this peer had been away for long by then. */
+  absences = 0
+
+  /**
+   * True if this device keeps the write on its disk, to send it again should the owners lose it.
+   * Any other delivered write is remembered briefly, and in memory only.
+   */
+  isSpareCopy = true
+
+  // A *repetition* is an attempt to send a write that the owners know already. They acknowledge it
+  // without writing anything, and their answer does not say what the key has now.
+
+  /** True from the acknowledgement of a repetition until a read shows what became of the write. */
+  isUnreadRepetition = false
+  /**
+   * True if the dot may be that of another attempt. A caller repeats an update under its request
+   * id, but the function now sees another value and returns other bytes. The owners answer with the
+   * first attempt's dot. An edit that superseded that dot would replace bytes that it never saw, so
+   * it supersedes this entry by its request id, which fits these bytes alone.
+   */
+  mayBeOfOtherAttempt = false
+  /**
+   * The owners' record as it was read after a caller's repetition. It is shown in place of the
+   * write, since only they know what the first attempt superseded. Set it by `Entries.setReadBack`.
+   */
+  readBack: WholeRecord | undefined
+  /** True if this acknowledges a resend (`Waiting.isResend`), until a read has found the write. */
+  isUnreadResend = false
+  /** The echo that the entry had while it waited. It gets it back if it must be sent again. */
+  earlierEcho: Dot | undefined
+
+  constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {
+    this.actor = actor
+    this.counter = counter
+    this.stamp = stamp
+    this.wallTime = wallTime
+  }
+
+  get dot(): Dot {
+    return { actor: this.actor, counter: this.counter }
+  }
+}

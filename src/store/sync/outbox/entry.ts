@@ -1,0 +1,375 @@
+/** An entry of the outbox: one finished put or delete, and how far it has come. */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { seenWritesMax, seriesMax } from '../../../dynamo/core/limits.ts'
+import { beginningFirst } from '../../../dynamo/core/versions/beginning.ts'
+import { covers, isTooOldFor, joinContexts } from '../../../dynamo/core/versions/causal-context.ts'
+import { unknownDot, type Dot } from '../../../dynamo/core/versions/dot.ts'
+import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import {
+  expiring,
+  mergeRecords,
+  type Seen,
+  type StoredRecord,
+  type SupersededWrite,
+  type ValueSize,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { writeOf } from '../../../dynamo/core/versions/order.ts'
+import {
+  formerDotAmong,
+  isUnderWatermark,
+  nameOfFormerDot,
+  writesOfOthers
+} from '../../../dynamo/core/versions/lost-dots.ts'
+import { deltaOf, afterPut } from '../../../dynamo/core/versions/puts.ts'
+import { nextInSeries, seriesOf } from '../../../dynamo/core/versions/series.ts'
+import { isInboxKey } from '../../support/inbox-key.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { OwnChange } from '../../crdt/own-change.ts'
+import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
+import { isProvisional, provisionalDot } from './provisional.ts'
+import type { Mark } from './taken-calls.ts'
+
+/** What the outbox needs to know of a write that the servers judge (`README.md`, "Under a model"). */
+export interface Provenance {
+  /** The values that it was made to. */
+  readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
+  /** True if the rules allow it only after the writes before it, and not in place of them. */
+  readonly isStep?: boolean | undefined
+}
+
+/** A finished put. */
+export interface Write extends Provenance {
+  readonly key: Uint8Array
+  readonly seen: Seen
+  /** `undefined` deletes. */
+  readonly value: Uint8Array | undefined
+  readonly request: RequestId
+  readonly isUpdate: boolean
+  readonly expiresAtMs: number
+}
+
+const namedOthersMax = 3
+const noRequests: readonly RequestId[] = []
+const noMarks: readonly Mark[] = []
+
+export class OutboxEntry implements Write {
+  /** The entries of one key are sent in the order of their numbers. */
+  readonly number: number
+  readonly key: Uint8Array
+  /** The map key: `key` as a string ({@link toMapKey}). The write itself is known by `request`. */
+  readonly name: string
+  /** Only a rebase changes it, the request id and the expiry. */
+  value: Uint8Array | undefined
+  request: RequestId
+  readonly isUpdate: boolean
+  expiresAtMs: number
+  /** Wall time of the call. */
+  readonly madeAtMs: number
+  /** True if the caller chose the request id, so this may be a retry of a write of any age. */
+  readonly hasCallersRequestId: boolean
+
+  /** Only `Entries.move` changes it, once the entry has been made or loaded. */
+  state: EntryState = asNew
+  /**
+   * True once an attempt may have left the write on another peer. If the entry has a row, that row
+   * says so before the write is sent. A new edit never replaces such an entry, because the edit
+   * needs the entry's dot to supersede it.
+   */
+  mayBeStoredElsewhere = false
+  /** Of the calls of tabs that it stands for. They are stored with its row. */
+  marks = noMarks
+
+  /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
+  place = 0
+  /**
+   * Names its batch, if that has both deletes and other writes, and is 0 otherwise. It is the place
+   * of the batch's deletes.
+   */
+  batch = 0
+
+  /** The entry that has taken its place. Whoever waits for this write waits for that one. */
+  replacement: OutboxEntry | undefined
+
+  // Only under a model (`README.md`, "Under a model").
+
+  /** What its user has changed in a data type, also in the entries that it has replaced. */
+  change: OwnChange | undefined
+  /** True if the servers must judge it before the next write of its key, which cannot replace it. */
+  endsStep = false
+  /** True if a rebase has taken writes out of its context which the owners had lost. */
+  wasBuiltOnLost = false
+
+  // What the write supersedes. It grows as the writes before it get their dots.
+
+  /** What its writer had seen, with real dots only. */
+  seen: Seen
+  /** The request ids of the writes that its writer had seen before they had a dot, latest first. */
+  follows = noRequests
+  /**
+   * The series of offline edits (`dynamo/core/versions/series.ts`) that the entry ends, and the series
+   * that it has replaced. Empty if it has replaced no entry.
+   */
+  series = noRequests
+
+  constructor(
+    number: number,
+    { key, seen, value, request, isUpdate, expiresAtMs }: Write,
+    madeAtMs: number,
+    hasCallersRequestId = false
+  ) {
+    this.number = number
+    this.key = key
+    this.name = toMapKey(key)
+    this.seen = seen
+    this.value = value
+    this.request = request
+    this.isUpdate = isUpdate
+    this.expiresAtMs = expiresAtMs
+    this.madeAtMs = madeAtMs
+    this.hasCallersRequestId = hasCallersRequestId
+  }
+
+  get stage(): Stage {
+    return this.state.stage
+  }
+
+  /** `undefined` unless the entry is held or delivered. */
+  get receipt(): Receipt | undefined {
+    const { state } = this
+    return state.stage === 'held' || state.stage === 'delivered' ? state.receipt : undefined
+  }
+
+  /** The dot under which the owners have shown a write that they have not acknowledged. */
+  get echo(): Dot | undefined {
+    const { state } = this
+    if (state.stage === 'refused') return state.before.echo
+    return state.stage === 'waiting' ? state.echo : undefined
+  }
+
+  /** True if it has a device's actions (`waiting-actions.ts`). */
+  get isOfInbox(): boolean {
+    return isInboxKey(this.name)
+  }
+
+  /** Bytes of its key and value. */
+  get bytes(): number {
+    return this.key.length + (this.value?.length ?? 0)
+  }
+
+  /** True if the write has yet to be acknowledged, and the application relies on it being sent. */
+  get isAcceptedAndWaiting(): boolean {
+    return this.state.stage === 'waiting' && this.state.isAccepted
+  }
+
+  /**
+   * True if only this entry can show the write. An acknowledgement usually makes a kept copy of the
+   * key. But if the owners knew the write already (a repetition), their acknowledgement does not
+   * say what the key has now, and no kept copy is made.
+   */
+  get standsInForKeptCopy(): boolean {
+    const { receipt } = this
+    return receipt !== undefined && receipt.isSpareCopy && receipt.isUnreadRepetition
+  }
+
+  /**
+   * False for an entry that must keep its own row, so that no later edit takes its place. Its batch
+   * is not stored yet, or has deletes that depend on how each of the other writes ends. Or it ends a
+   * step.
+   */
+  get isReplaceable(): boolean {
+    if (this.endsStep) return false
+    return this.batch === 0 && !(this.state.stage === 'waiting' && this.state.awaitsCommit)
+  }
+
+  /** The series that the entry stands for, its own first. If it replaced none, it begins one. */
+  get seriesToSend(): readonly RequestId[] {
+    return this.series.length > 0 ? this.series : [seriesOf(this.request)]
+  }
+
+  /** The application relies on the write from now on. That matters only while it is waiting. */
+  accept(): void {
+    if (this.state.stage === 'waiting') this.state.isAccepted = true
+  }
+
+  /**
+   * This new entry takes the place of entries that were never sent. It continues a series only
+   * once, and only one of this run. Suppose that a user copies the device's folder, and edits the
+   * key in both copies. If both continued the stored series, the owners would take the second write
+   * for one that they know, and it would be lost.
+   */
+  continueSeries(replaced: readonly OutboxEntry[]): void {
+    const last = replaced.at(-1)
+    if (last?.state.stage !== 'waiting') return
+    const earlier = replaced.toReversed().flatMap(entry => entry.seriesToSend)
+    const next = last.state.isEndOfSeries
+      ? nextInSeries(earlier[0] as RequestId, this.madeAtMs - last.madeAtMs)
+      : undefined
+    last.state.isEndOfSeries = false
+    this.series = (
+      next === undefined ? [seriesOf(this.request), ...earlier] : earlier.with(0, next)
+    ).slice(0, seriesMax)
+  }
+
+  /** True if its writer had seen the other write, so that it supersedes it. */
+  hasSeen({ request, receipt }: OutboxEntry): boolean {
+    if (this.follows.includes(request) || this.seen.writes.some(write => write.request === request))
+      return true
+    return receipt !== undefined && covers(this.seen.context, receipt)
+  }
+
+  /** True if this is an unsent edit that was made to the value of `earlier`, and so contains it. */
+  isBuiltOn(earlier: OutboxEntry): boolean {
+    return this.stage === 'waiting' && this.number > earlier.number && this.hasSeen(earlier)
+  }
+
+  /** Takes over what an earlier write had seen, and its dot if it has one. */
+  inherit({ seen, request, receipt }: OutboxEntry): void {
+    const joined = joinContexts(this.seen.context, seen.context)
+    const own =
+      receipt === undefined
+        ? []
+        : [{ request, dot: receipt.mayBeOfOtherAttempt ? unknownDot : receipt.dot }]
+    const names = new Map(
+      [...own, ...this.seen.writes, ...seen.writes].map(write => [write.request, write])
+    )
+    const context =
+      receipt === undefined || receipt.mayBeOfOtherAttempt
+        ? joined
+        : afterPut(joined, receipt.dot, receipt.stamp, Infinity)
+    this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
+  }
+
+  /**
+   * Ada sets a price, and Ben types twenty letters into the same entry. His last write still names
+   * hers, so that a restored server can tell that it brings her edit too.
+   */
+  nameOthersSeenBy(earlier: OutboxEntry): void {
+    const all = [this, earlier].flatMap(({ seen }) => writesOfOthers(seen, this.request))
+    const writers = new Set<string>()
+    const lasts = all.filter(({ request }) => writers.size < writers.add(writerOf(request)).size)
+    if (lasts.length > 0) this.#name(lasts.slice(0, namedOthersMax))
+  }
+
+  /** The dot that the write had before the owners lost it (`dynamo/core/versions/lost-dots.ts`). */
+  get formerDot(): Dot | undefined {
+    return formerDotAmong(this.seen.writes, this.request)?.dot
+  }
+
+  nameFormerDot(dot: Dot): void {
+    const earlier = formerDotAmong(this.seen.writes, this.request)
+    this.seen = { ...this.seen, writes: this.seen.writes.filter(write => write !== earlier) }
+    this.#name([{ request: nameOfFormerDot(this.request, dot), dot }])
+  }
+
+  /** A put has room for few names, so these go just behind the latest. */
+  #name(names: readonly SupersededWrite[]): void {
+    const { context, writes } = this.seen
+    const all = [...writes.slice(0, 1), ...names, ...writes.slice(1)]
+    const distinct = new Map(all.map(write => [write.request, write]))
+    this.seen = { context, writes: [...distinct.values()].slice(0, seenWritesMax) }
+  }
+
+  /**
+   * What the write has seen, as a put carries it to the owners. A put has room for few request
+   * ids. Writes without a dot get at most half of that room, unless the other writes leave more.
+   */
+  get seenToSend(): Seen {
+    const { context, writes } = this.seen
+    if (this.follows.length === 0) return this.seen
+    const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
+    const named = unnamed.slice(0, Math.max(seenWritesMax / 2, seenWritesMax - writes.length))
+    return {
+      context,
+      writes: [
+        ...writes.slice(0, seenWritesMax - named.length),
+        ...named.map(request => ({ request, dot: unknownDot }))
+      ]
+    }
+  }
+
+  /** Remembers the dot under which the owners' record has this write, if it is still waiting. */
+  noteEcho(record: StoredRecord): void {
+    if (this.state.stage !== 'waiting') return
+    const dot = writeOf(record, this.request)?.dot
+    if (dot !== undefined && !isProvisional(dot)) this.state.echo = dot
+  }
+
+  /**
+   * True if the write still waits for its acknowledgement, and the context covers its echo.
+   */
+  isEchoedIn(context: Seen['context']): boolean {
+    return this.stage === 'waiting' && this.echo !== undefined && covers(context, this.echo)
+  }
+
+  /** True if the record has this write, or one that superseded it. */
+  isIn(record: StoredRecord): boolean {
+    // A server writes a key, a hundred others overwrite it, and the server reads it again. The
+    // context has forgotten the server by then, and its old value would show as a sibling.
+    if (this.receipt !== undefined && isTooOldFor(record.context, this.receipt.stamp)) return true
+    const dot = this.receipt ?? this.echo
+    return (
+      (dot !== undefined && covers(record.context, dot)) ||
+      writeOf(record, this.request) !== undefined ||
+      (dot !== undefined && isUnderWatermark(record, dot))
+    )
+  }
+
+  /** True if the record has the delete of an expiry, and this write's time had come by then. */
+  hasExpiredIn({ siblings }: StoredRecord): boolean {
+    return (
+      this.expiresAtMs > 0 &&
+      siblings.some(
+        ({ value, expiresAtMs = 0 }) => value === undefined && expiresAtMs >= this.expiresAtMs
+      )
+    )
+  }
+
+  /** The write and what its writer had seen, as owners hold it. */
+  recordWith({ dot, stamp, wallTime }: Version): WholeRecord {
+    const { request, value, expiresAtMs, seenToSend } = this
+    const sibling = {
+      dot,
+      request,
+      wallTime,
+      clusterMs: 0,
+      value,
+      superseded: seenToSend.writes,
+      ...expiring(expiresAtMs)
+    }
+    return { context: afterPut(seenToSend.context, dot, stamp), siblings: [sibling] }
+  }
+
+  /** The record after this write, which it does not have yet. */
+  onTopOf<Value extends ValueSize>(
+    record: StoredRecord<Value | Uint8Array>
+  ): StoredRecord<Value | Uint8Array> {
+    const { request, value, expiresAtMs, seen, receipt } = this
+    const readBack = receipt?.readBack
+    // An empty `readBack` stands for a repetition that nobody could read back. Such a write is
+    // shown only where the key would otherwise look absent.
+    if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
+      return mergeRecords(record, readBack)
+    if (receipt !== undefined && !receipt.mayBeOfOtherAttempt)
+      return mergeRecords(record, this.recordWith(receipt))
+    const dot = provisionalDot(request)
+    if (covers(record.context, dot)) return record
+    const writes = [
+      ...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })),
+      ...seen.writes
+    ]
+    const write = {
+      dot,
+      request,
+      wallTime: hybridTime(this.madeAtMs, []),
+      clusterMs: 0,
+      value,
+      expiresAtMs
+    }
+    return mergeRecords(
+      record,
+      deltaOf(record, { context: seen.context, writes: beginningFirst(writes) }, write)
+    )
+  }
+}

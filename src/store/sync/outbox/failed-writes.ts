@@ -1,0 +1,210 @@
+/**
+ * What becomes of a write that the owners or the disk do not take. It waits for another attempt, is
+ * kept as refused, or is withdrawn if only its own call relies on it (`README.md`, "Refusals").
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { textOf } from '../../support/text.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import { asWithdrawn, Refused, Waiting, type RefusalReason } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { unsentOutcome } from './outcomes.ts'
+import { idOf, refusalError } from './refusals.ts'
+import type { SenderParts } from './sender.ts'
+
+export class FailedWrites {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+  readonly #entries: Entries
+  #lastDeferral = ''
+
+  constructor(parts: SenderParts, steps: OutboxSteps) {
+    this.#parts = parts
+    this.#steps = steps
+    this.#entries = steps.entries
+  }
+
+  /** An attempt has failed for a reason that may pass. The entry usually waits for the next one. */
+  postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
+    if (!this.#entries.contains(entry) || entry.stage !== 'waiting') return
+    // The last verdict comes within seconds, and a caller should hear it.
+    if (outcome?.status === 'rejected') return
+    // While only its own callers rely on a write, they learn of a full or broken server as they
+    // would without an outbox.
+    const isOwnersAnswer =
+      outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
+    const isReliedOn =
+      entry.isAcceptedAndWaiting ||
+      this.#steps.isEnding() ||
+      this.#entries.builtOn(entry).length > 0
+    if (outcome?.status === 'deferred') this.#tellOfDeferral(outcome)
+    else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
+      return this.#withdraw(entry, outcome)
+    else if (isOwnersAnswer)
+      this.#parts.options.logger.warn(
+        'the owners cannot take a write at the moment; it is tried again',
+        { status: outcome.status }
+      )
+    if (outcome?.status === 'full') this.#steps.actions.metFullServer(entry)
+    for (const each of this.#entries.of(entry.name)) this.#steps.callers.attemptFailed(each)
+  }
+
+  /** Each attempt of each write gets the same answer, and the app needs it once. */
+  #tellOfDeferral({ reason = new Uint8Array() }: PutOutcome): void {
+    const message = `A write waits on this device, because no server takes it yet. ${textOf(reason)}`
+    if (message === this.#lastDeferral) return
+    this.#lastDeferral = message
+    this.#parts.options.logger.warn(message)
+    this.#parts.events.emit('error', { code: 'ERR_DEFERRED', message, outcome: 'indeterminate' })
+  }
+
+  /**
+   * A value contains the edits before it. So the entries that are built on a refused one are
+   * refused too, and stand for it from now on.
+   */
+  refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
+    const { state } = entry
+    if (!this.#entries.contains(entry) || state.stage !== 'waiting') return
+    const later = state.onlyRemovesLost && state.isAccepted ? [] : this.#entries.builtOn(entry)
+    for (const each of later) {
+      each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere
+      if (state.isAccepted) each.accept()
+    }
+    const [next] = later
+    const failure = outcome ?? unsentOutcome(this.#parts, entry, reason)
+    if (next === undefined && !state.isAccepted) return this.#withdraw(entry, failure)
+    if (next?.isReplaceable === true && entry.isReplaceable) this.#steps.replace(entry, next)
+    else this.#keepAsRefused(entry, new Refused(reason, state, failure.reason?.slice()), failure)
+    for (const each of later) this.refused(each, reason, outcome)
+    this.refuseDeletesOf(entry)
+  }
+
+  /** A card that the full board has refused must not be deleted from the board that it is on. */
+  refuseDeletesOf({ state, batch, value }: OutboxEntry): void {
+    if (state.stage !== 'refused' || value === undefined) return
+    for (const each of [...this.#entries.at.waiting.ofBatch(batch).deletes])
+      // A put that the owners have lost is sent again, and its deletes may have left by then.
+      if (!each.mayBeStoredElsewhere)
+        this.refused(each, state.reason, {
+          ...unsentOutcome(this.#parts, each, state.reason),
+          reason: state.words
+        })
+  }
+
+  #keepAsRefused(entry: OutboxEntry, state: Refused, failure: PutOutcome): void {
+    entry.accept()
+    this.#entries.move(entry, state)
+    const callers = this.#steps.callers.take(entry)
+    this.#steps.storeAndShow(entry)
+    // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
+    for (const { request, resolve } of callers)
+      resolve({ ...failure, request, mayHaveHappened: true })
+    const { events, options, metrics } = this.#parts
+    const error = refusalError(entry, state)
+    metrics.count('outbox.refused')
+    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
+      code: error.code
+    })
+    events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
+    this.#steps.tellNews()
+  }
+
+  /**
+   * Sends a refused entry again, with the same bytes and id. Resolves when that is on the disk. The
+   * deletes of a batch go with the last of its refused puts, and never without those.
+   */
+  async retry(entry: OutboxEntry): Promise<void> {
+    const { puts, deletes } = this.#entries.at.refused.ofBatch(entry.batch)
+    const takesAll = entry.value === undefined ? puts.size > 0 : puts.size === 1
+    const retried = takesAll ? [...puts, ...deletes] : [entry]
+    for (const each of retried) this.waitAgainIfRefused(each)
+    this.#steps.rows.updateTogether(retried)
+    const saved = this.#steps.rows.save(entry)
+    for (const { name } of retried) this.#steps.sender.wake(name, false)
+    await saved
+  }
+
+  /** The deletes of a batch are discarded with any of its puts, since they can never be made. */
+  async discard(entry: OutboxEntry): Promise<void> {
+    const { deletes } = this.#entries.at.refused.ofBatch(entry.batch)
+    const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
+    for (const each of discarded) this.#steps.remove(each)
+    this.#steps.rows.updateTogether(discarded)
+    this.#steps.tellNews()
+    await this.#steps.rows.save(entry)
+  }
+
+  /**
+   * What was refused for want of a grant goes again as soon as the ticket has one. It keeps its
+   * context, so it overwrites nothing newer.
+   */
+  ticketChanged(): void {
+    for (const entry of [...this.#entries.at.refused.entries.values()]) {
+      const { state, key } = entry
+      const lackedGrant =
+        state.stage === 'refused' &&
+        state.reason === 'forbidden' &&
+        !this.#entries.awaitsPuts(entry)
+      if (lackedGrant && this.#parts.tickets?.grants('write', key) === true) void this.retry(entry)
+    }
+  }
+
+  waitAgainIfRefused(entry: OutboxEntry): void {
+    if (entry.state.stage !== 'refused') return
+    entry.state.before.rebases = 0
+    this.#entries.move(entry, entry.state.before)
+    this.#steps.show(entry)
+    this.#steps.tellNews()
+  }
+
+  /**
+   * Takes out a write that nobody relies on. Its callers hear of the failure only when its row is
+   * deleted. Otherwise a reload could send a write of which they were told that it had failed.
+   */
+  #withdraw(entry: OutboxEntry, failure: PutOutcome): void {
+    this.#steps.invariants.assert(
+      !entry.isAcceptedAndWaiting,
+      'an accepted write is never withdrawn'
+    )
+    this.#entries.move(entry, asWithdrawn)
+    this.#steps.taken.takeBack(entry.marks)
+    const callers = this.#steps.callers.take(entry)
+    this.#steps.storeAndShow(entry)
+    void this.#steps.rows.save(entry).then(() => {
+      const mayHaveHappened = entry.mayBeStoredElsewhere || this.#steps.rows.hasOrAwaitsRow(entry)
+      for (const { request, resolve } of callers) resolve({ ...failure, request, mayHaveHappened })
+    })
+  }
+
+  /**
+   * Neither the disk nor the network has taken an entry, as when the user edits offline on a full
+   * disk. The entries that it was to replace still have their rows, and take their places again.
+   */
+  storedNowhere(entry: OutboxEntry, { code, message }: StoreError): void {
+    const restored = this.#steps.rows
+      .takeReplaced(entry)
+      .filter(earlier => this.#steps.rows.isStored(earlier))
+    // The write may yet count: by an attempt, by its draft, or as part of a later edit.
+    const mayYetCount =
+      entry.mayBeStoredElsewhere ||
+      restored.some(({ stage }) => stage === 'draft') ||
+      this.#entries.builtOn(entry).length > 0
+    const outcome = mayYetCount ? 'indeterminate' : 'none'
+    for (const caller of this.#steps.callers.take(entry)) {
+      const details = { requestId: caller.request }
+      if (caller.row === 'stored') caller.resolve(this.#steps.storedHere(caller))
+      else caller.reject(new StoreError(code, message, { outcome, details }))
+    }
+    if (this.#steps.rows.isStored(entry)) return
+    for (const earlier of restored) {
+      earlier.accept()
+      if (earlier.stage === 'draft') this.#entries.move(earlier, new Waiting(true))
+      else if (!this.#entries.contains(earlier)) this.#entries.add(earlier)
+    }
+    this.#entries.move(entry, asWithdrawn)
+    this.#steps.taken.takeBack(entry.marks.filter(({ row }) => row !== 'stored'))
+    this.#steps.storeAndShow(entry)
+    this.#steps.sender.wake(entry.name, false)
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * The outbox asserts its invariants, in production too. An outbox that went on after a bug could
+ * delete the only copy of a write, or store a context that supersedes the wrong values. So the
+ * first broken invariant halts it, and the rows on the disk stay as they were for the next start.
+ *
+ * Nothing from outside may reach an assertion. `decodeEntry` refuses a row that would.
+ */
+import { assert, type StoreError } from '../../../dynamo/core/errors.ts'
+
+export interface Asserting {
+  assert(condition: boolean, what: string): void
+}
+
+export class Invariants implements Asserting {
+  /** The first broken invariant. From then on nothing is stored, sent or acknowledged. */
+  broken: StoreError | undefined
+  readonly #onBroken: (error: StoreError) => void
+
+  constructor(onBroken: (error: StoreError) => void) {
+    this.#onBroken = onBroken
+  }
+
+  /** Halts before it throws, so no `catch` on the way up can let the outbox go on. */
+  assert(condition: boolean, what: string): void {
+    try {
+      assert(condition, what)
+    } catch (error) {
+      this.halt(error as StoreError)
+      throw error
+    }
+  }
+
+  /** Also for a broken invariant of the protocol. */
+  halt(error: StoreError): void {
+    if (this.broken !== undefined) return
+    this.broken = error
+    this.#onBroken(error)
+  }
+
+  /** For work that no caller awaits. A broken invariant has been reported, and other errors not. */
+  rethrowUnlessBroken(error: unknown): void {
+    if (this.broken === undefined) throw error
+  }
+
+  /** @throws the error of the invariant that was broken, if one was */
+  mustHold(): void {
+    if (this.broken !== undefined) throw this.broken
+  }
+}

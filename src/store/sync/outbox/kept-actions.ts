@@ -1,0 +1,181 @@
+/**
+ * The last actions that this device has sent. An answered action leaves its inbox, so no spare copy
+ * has it. If a restore takes its effects, only these rows have what the user had entered.
+ */
+import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../../dynamo/core/limits.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { maximalSiblings, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { answersList, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import type { Write } from './entry.ts'
+import type { SenderParts } from './sender.ts'
+
+/** The fields of `app/actions/stored.ts` that matter here. */
+interface Action {
+  readonly id: string
+  readonly order: number
+  readonly name: string
+  readonly input: unknown
+  readonly retries?: readonly string[] | undefined
+}
+
+interface Kept extends Action {
+  readonly sender: string
+  readonly keptAtMs: number
+}
+
+interface Row {
+  readonly action: Kept
+  readonly value: Uint8Array
+}
+
+/** Gives a key as the device shows it after a fresh read, or `undefined` if the read has failed. */
+type Read = (key: Uint8Array) => Promise<WholeRecord | undefined>
+
+const rowKey = (id = ''): Uint8Array => metaKey(`sent-action/1/${id}`)
+const readsAtOnce = 16
+
+export class KeptActions {
+  readonly #parts: SenderParts
+  readonly #storage: Storage
+  /** The latest first. They are read when they are first needed, and changes take turns. */
+  #rows: Promise<readonly Row[]> | undefined
+
+  constructor(parts: SenderParts, storage: Storage) {
+    this.#parts = parts
+    this.#storage = storage
+  }
+
+  /** The owners have acknowledged this write of an inbox. */
+  keep({ key, value }: Write): void {
+    const sender = textOf(partsOf(key)?.[1] ?? key) ?? ''
+    const keptAtMs = Math.floor(this.#parts.clock.wallMs())
+    const actions = actionsIn(value)
+      .filter(({ name }) => name !== '')
+      .map(({ id, order, name, input, retries }) => ({
+        id,
+        order,
+        name,
+        input,
+        retries,
+        sender,
+        keptAtMs
+      }))
+    if (actions.length === 0) return
+    this.#rows = (this.#rows ?? this.#load()).then(rows =>
+      this.#add(rows, actions).catch(() => rows)
+    )
+  }
+
+  /**
+   * The writes that put the actions without an answer back into their inboxes, marked as lost. A back
+   * end refuses those, unless it has decided on them. `undefined` if a read has failed.
+   */
+  async lost(read: Read): Promise<readonly Pick<Write, 'key' | 'value'>[] | undefined> {
+    const rows = await (this.#rows ??= this.#load())
+    const kept = rows.map(({ action }) => action).filter(action => this.#isYoung(action))
+    const writes = []
+    for (const sender of new Set(kept.map(action => action.sender))) {
+      const key = keyBytes([inboxList(inboxGroupOf(sender)), sender])
+      if (this.#parts.tickets?.grants('read', key) === false) continue
+      // The inbox is read first, because an action leaves it only after its answer.
+      const inbox = await read(key)
+      if (inbox === undefined) return undefined
+      const open = maximalSiblings(inbox).flatMap(({ value }) => actionsIn(value))
+      const retried = [...open, ...kept].flatMap(({ retries = [] }) => retries)
+      const known = new Set([...open.map(({ id }) => id), ...retried])
+      const lost = await unanswered(
+        kept.filter(each => each.sender === sender && !known.has(each.id)),
+        read
+      )
+      if (lost === undefined) return undefined
+      const marked = lost.map(({ id, order, name, input, retries }) => ({
+        id,
+        order,
+        name: '',
+        lost: name,
+        input,
+        retries
+      }))
+      if (lost.length > 0)
+        writes.push({ key, value: utf8(JSON.stringify([...marked.reverse(), { page: 1 }])) })
+    }
+    return writes
+  }
+
+  /** The answer of an older action may have expired. */
+  #isYoung({ keptAtMs }: Kept): boolean {
+    return this.#parts.clock.wallMs() - keptAtMs < actionRecordMsMax
+  }
+
+  async #add(rows: readonly Row[], actions: readonly Kept[]): Promise<readonly Row[]> {
+    const ids = new Set(rows.map(({ action }) => action.id))
+    const added = actions
+      .filter(({ id }) => !ids.has(id))
+      .map(action => ({ action, value: utf8(JSON.stringify([action])) }))
+    // All of them must fit into an inbox, and leave room for new actions.
+    let bytes = 0
+    const staying = new Set(
+      [...rows.filter(({ action }) => this.#isYoung(action)), ...added]
+        .sort(latestFirst)
+        .slice(0, keptActionsMax)
+        .filter(({ value }, at) => (bytes += value.length) <= actionsBytesMax / 2 || at === 0)
+    )
+    const operations = [
+      ...rows
+        .filter(row => !staying.has(row))
+        .map(({ action }) => ({ type: 'delete', key: rowKey(action.id) }) as const),
+      ...added
+        .filter(row => staying.has(row))
+        .map(({ action, value }) => ({ type: 'put', key: rowKey(action.id), value }) as const)
+    ]
+    // On a full disk they serve from memory, until the page is closed.
+    if (operations.length > 0) await this.#storage.write(operations).catch(() => undefined)
+    return [...staying]
+  }
+
+  async #load(): Promise<readonly Row[]> {
+    const rows: Row[] = []
+    try {
+      for await (const { value } of intactRows(
+        this.#storage,
+        { prefix: rowKey() },
+        () => undefined
+      ))
+        for (const action of actionsIn(value))
+          rows.push({ action: action as Kept, value: value.slice() })
+    } catch {
+      // The storage has closed or failed, which the outbox's own rows report.
+    }
+    return rows.sort(latestFirst)
+  }
+}
+
+const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
+
+async function unanswered(actions: readonly Kept[], read: Read): Promise<Kept[] | undefined> {
+  const found: Kept[] = []
+  for (let from = 0; from < actions.length; from += readsAtOnce) {
+    const some = actions.slice(from, from + readsAtOnce)
+    const answers = await Promise.all(
+      some.map(({ sender, id }) => read(keyBytes([answersList(sender), id])))
+    )
+    if (answers.includes(undefined)) return undefined
+    found.push(...some.filter((_action, at) => answers[at]?.siblings.length === 0))
+  }
+  return found
+}
+
+/** Stubs have no `id`. A changed page may have written anything. */
+function actionsIn(value: Uint8Array | undefined): readonly Action[] {
+  try {
+    const list = JSON.parse((value && textOf(value)) ?? '[]') as readonly Action[]
+    return list.filter(({ id }) => typeof id === 'string' && id.length <= 32)
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The keys with a write that this device has accepted, and that no owner has yet. An application
+ * sees such a write like a hinted copy that has yet to reach the owners: `keys()` lists it,
+ * `status().hints` counts it, and it has the events of a key and of a hint.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import type { PeerEvents } from '../../api/events.ts'
+import type { Unsent } from '../../engine/cluster/status.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { CheckedListing } from '../../engine/input/call-input.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+
+interface OfflineKey {
+  /** Its latest accepted write. */
+  readonly latest: OutboxEntry
+  readonly partition: number
+  /** True if the replica here has no copy of it, as far as that is known without the disk. */
+  readonly isNew: boolean
+}
+
+export class OfflineKeys implements Unsent {
+  readonly byPartition = new Map<number, { readonly count: number; readonly bytes: number }>()
+  newKeys = 0
+  readonly #parts: Pick<Run, 'protocol' | 'events'>
+  readonly #entries: Entries
+  readonly #byName = new Map<string, OfflineKey>()
+  /** Reused between the pages of a listing. */
+  #sortedNames: readonly string[] | undefined
+
+  constructor(parts: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
+    this.#parts = parts
+    this.#entries = entries
+  }
+
+  /** The entries of this key may have changed. */
+  update({ key, name }: Pick<OutboxEntry, 'key' | 'name'>): void {
+    const { protocol } = this.#parts
+    const entries = this.#entries.of(name)
+    const before = this.#byName.get(name)
+    const latest = entries.findLast(entry => entry.isAcceptedAndWaiting)
+    if (latest === before?.latest) return
+    if (before !== undefined) this.#count(before, -1)
+    if (latest === undefined) this.#byName.delete(name)
+    else {
+      const isNew = before?.isNew ?? (latest.seen.context.vector.size === 0 || !protocol.holds(key))
+      const after = { latest, partition: before?.partition ?? protocol.partitionOf(key), isNew }
+      this.#byName.set(name, after)
+      this.#count(after, 1)
+    }
+    this.#emit('key:changed', () => [{ key: key.slice() }])
+    if (before !== undefined && latest !== undefined) return
+    this.#sortedNames = undefined
+    // A refused write has its own event.
+    if (latest === undefined && entries.some(({ stage }) => stage === 'refused')) return
+    this.#emit(latest === undefined ? 'hint:delivered' : 'hint:stored', () =>
+      protocol
+        .owners(key)
+        .flatMap(target => (target === protocol.peerId ? [] : [{ target, key: key.slice() }]))
+    )
+  }
+
+  keysIn({ prefix, after }: CheckedListing): readonly Uint8Array[] {
+    const [start, last] = [toMapKey(prefix), after && toMapKey(after)]
+    this.#sortedNames ??= [...this.#byName.keys()].sort()
+    const names = this.#sortedNames.filter(
+      name => name.startsWith(start) && (last === undefined || name > last)
+    )
+    return names.flatMap(name => this.#byName.get(name)?.latest.key ?? [])
+  }
+
+  onTop(key: Uint8Array, stored: StoredRecord): StoredRecord {
+    const waiting = this.#entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
+    return waiting.reduce(
+      (record, entry) => (entry.isIn(record) ? record : entry.onTopOf(record)),
+      stored
+    )
+  }
+
+  /** A listener may write, so it must not run while the outbox is half-way through a change. */
+  #emit<Name extends keyof PeerEvents>(
+    name: Name,
+    details: () => readonly PeerEvents[Name][]
+  ): void {
+    const { events } = this.#parts
+    if (events.hears(name))
+      for (const detail of details()) void Promise.resolve().then(() => events.emit(name, detail))
+  }
+
+  #count({ latest, partition, isNew }: OfflineKey, sign: 1 | -1): void {
+    const { count = 0, bytes = 0 } = this.byPartition.get(partition) ?? {}
+    if (count + sign === 0) this.byPartition.delete(partition)
+    else
+      this.byPartition.set(partition, { count: count + sign, bytes: bytes + sign * latest.bytes })
+    if (isNew) this.newKeys += sign
+  }
+}

@@ -1,0 +1,379 @@
+/**
+ * Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all
+ * changes meanwhile share the next.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import { none } from '../../../dynamo/core/containers/short-list.ts'
+import { commitBytesMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import { commitAllowanceMs } from '../../engine/runtime/progress.ts'
+import { inSteps, writesPerStep } from '../../engine/runtime/time-slice.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import { changeRowKey, changeRowPrefix, encodeChangeRow, readChangeRow } from './change-row.ts'
+import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Invariants } from './invariants.ts'
+import { hasProvisionalDots } from './provisional.ts'
+import type { TakenCalls } from './taken-calls.ts'
+
+/**
+ * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
+ * delivered write for later writes to push it out.
+ */
+const delayMs = { sent: 50, delivered: 2000 } as const
+
+interface RowParts {
+  readonly storage: Storage
+  readonly taken: TakenCalls
+  readonly clock: Clock
+  readonly invariants: Invariants
+  /** False for an entry whose row is to be deleted. */
+  needsRow(entry: OutboxEntry): boolean
+  /** The row of an entry was written or deleted, or with `failure` was not. */
+  written(entry: OutboxEntry, failure: StoreError | undefined): void
+  /** The storage is full. Returns entries that no longer need their rows. */
+  makeRoom(): readonly OutboxEntry[]
+}
+
+/** The operations that bring one entry's rows up to date. They succeed or fail together. */
+interface RowUpdate {
+  readonly entry: OutboxEntry
+  readonly hasRow: boolean
+  readonly replaced: readonly OutboxEntry[]
+  readonly operations: readonly StorageOperation[]
+}
+
+export class OutboxRows {
+  /** When a commit last began or ended. A large one that has begun has its allowance added. */
+  progressMs = -Infinity
+  readonly #parts: RowParts
+  /** The entries whose rows are outdated, and the numbers of those in the current commit. */
+  readonly #changed = new InFlightMap<number, OutboxEntry>()
+  readonly #writing = new Set<number>()
+  /** The numbers of the rows on the disk. */
+  readonly #stored = new Set<number>()
+  /** The entries that may have a second row (`change-row.ts`). */
+  readonly #withChangeRow = new WeakSet<OutboxEntry>()
+  /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
+  readonly #replaced = new Map<number, readonly OutboxEntry[]>()
+  /** By entry: all those whose rows are to be written in one commit with its own. */
+  readonly #groups = new Map<number, readonly OutboxEntry[]>()
+  readonly #sent: DelayedRows
+  readonly #delivered: DelayedRows
+  /** The calls of `save` that have yet to resolve. */
+  #saves: { readonly entry: OutboxEntry; readonly resolve: () => void }[] = []
+  #flushing: Promise<void> | undefined
+  /** Resolves when the last of the writes that are expected has entered. */
+  #expected: Promise<void> | undefined
+
+  constructor(parts: RowParts) {
+    this.#parts = parts
+    this.#sent = new DelayedRows(parts.clock, delayMs.sent, entry => this.update(entry))
+    this.#delivered = new DelayedRows(parts.clock, delayMs.delivered, entry => this.update(entry))
+  }
+
+  /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
+  async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<OutboxEntry> {
+    for await (const row of intactRows(this.#parts.storage, { prefix: prefixes.outbox }, damaged)) {
+      const entry = decodeEntry(row)
+      if (entry === undefined) damaged(row.key.slice())
+      else {
+        this.#stored.add(entry.number)
+        yield entry
+      }
+    }
+  }
+
+  /** Gives the loaded entries their own changes, and deletes the rows that belong to none. */
+  async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
+    const { storage } = this.#parts
+    const byRow = new Map(entries.map(entry => [toMapKey(changeRowKey(entry)), entry]))
+    const orphans: StorageOperation[] = []
+    const drop = (key: Uint8Array): void => void orphans.push({ type: 'delete', key: key.slice() })
+    for await (const { key, value } of intactRows(storage, { prefix: changeRowPrefix }, drop)) {
+      const entry = byRow.get(toMapKey(key))
+      if (entry !== undefined && readChangeRow(entry, value)) this.#withChangeRow.add(entry)
+      else drop(key)
+    }
+    // The next start tries again.
+    if (orphans.length > 0) await storage.write(orphans).catch(() => undefined)
+  }
+
+  /** True if the entry has a row, perhaps an outdated one. */
+  isStored({ number }: OutboxEntry): boolean {
+    return this.#stored.has(number)
+  }
+
+  /** True if the disk has, or is getting, something of this entry or of one that it replaces. */
+  hasOrAwaitsRow({ number }: OutboxEntry): boolean {
+    return this.#stored.has(number) || this.#writing.has(number) || this.#replaced.has(number)
+  }
+
+  /** Writes or deletes the entry's row, as it needs. */
+  update(entry: OutboxEntry): void {
+    this.#sent.delete(entry)
+    this.#delivered.delete(entry)
+    if (!this.#parts.needsRow(entry) && !this.hasOrAwaitsRow(entry)) return this.#dropChange(entry)
+    this.#changed.set(entry.number, entry)
+    this.#flushing ??= this.#flush()
+  }
+
+  /**
+   * Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must
+   * not stay outdated, so it does not wait.
+   */
+  updateLater(entry: OutboxEntry): void {
+    const isDelivered = entry.stage === 'delivered'
+    const mayWait = isDelivered
+      ? entry.receipt?.isSpareCopy === true
+      : entry.stage === 'waiting' && entry.mayBeStoredElsewhere
+    if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
+      return this.update(entry)
+    this.#sent.delete(entry)
+    ;(isDelivered ? this.#delivered : this.#sent).add(entry)
+  }
+
+  /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
+  save(entry: OutboxEntry): Promise<void> {
+    this.update(entry)
+    return this.#flushing === undefined
+      ? Promise.resolve()
+      : new Promise(resolve => this.#saves.push({ entry, resolve }))
+  }
+
+  /** Like {@link update}, for rows that are written all or not at all. */
+  updateTogether(entries: readonly OutboxEntry[]): void {
+    const earlier = [
+      ...new Set(entries.map(({ number }) => this.#groups.get(number) ?? none))
+    ].flat()
+    const group = earlier.length === 0 ? entries : [...new Set([...earlier, ...entries])]
+    for (const entry of entries) this.update(entry)
+    for (const { number } of group)
+      if (this.#changed.get(number) === undefined) this.#groups.delete(number)
+      else this.#groups.set(number, group)
+  }
+
+  /** Holds the next commit back until the returned function is called, or the next task begins. */
+  expect(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    void promise.then(this.#parts.clock.schedule(0, resolve))
+    this.#expected = promise
+    return resolve
+  }
+
+  /** The row of `earlier` stays until that of `later` is written. */
+  replace(earlier: OutboxEntry, later: OutboxEntry): void {
+    const isOnDisk = this.#stored.has(earlier.number) || this.#writing.has(earlier.number)
+    const all = [
+      ...this.takeReplaced(later),
+      ...this.takeReplaced(earlier),
+      ...(isOnDisk ? [earlier] : [])
+    ]
+    // A caller retried a write directly while its entry was being sent. The retry was acknowledged
+    // first and replaced the entry, which now replaces the retry. It must not delete its own row.
+    const others = all.filter(entry => entry !== later)
+    this.#dropChange(earlier)
+    if (others.length > 0) this.#replaced.set(later.number, others)
+  }
+
+  /** The entries that this one was to replace. They keep their rows, if they have any. */
+  takeReplaced({ number }: OutboxEntry): readonly OutboxEntry[] {
+    const replaced = this.#replaced.get(number) ?? []
+    this.#replaced.delete(number)
+    return replaced
+  }
+
+  /** Resolves when all changes so far have been written, or have failed. */
+  async flushed(): Promise<void> {
+    this.#sent.release()
+    this.#delivered.release()
+    await this.#flushing
+  }
+
+  async #flush(): Promise<void> {
+    // The changes of one step share a commit.
+    await this.#expected
+    const { invariants } = this.#parts
+    try {
+      while (this.#changed.size + this.#saves.length > 0) {
+        if (invariants.broken !== undefined) break
+        const groups = this.#nextGroups()
+        const failure = groups.length === 0 ? undefined : await this.#write(groups.flat())
+        const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
+        this.#writing.clear()
+        for (const [index, changes] of groups.entries()) {
+          const tell = ({ entry }: RowUpdate): void => this.#parts.written(entry, failures[index])
+          // A batch that was not stored leaves the screen in one step.
+          if (failures[index] !== undefined || changes.length <= writesPerStep)
+            changes.forEach(tell)
+          else await inSteps(this.#parts.clock, changes, tell)
+        }
+        const saves = this.#saves
+        this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
+        for (const { entry, resolve } of saves)
+          if (this.#changed.get(entry.number) === undefined) resolve()
+      }
+    } catch (error) {
+      invariants.rethrowUnlessBroken(error)
+    }
+    // Only a broken invariant leaves any of these.
+    for (const { resolve } of this.#saves.splice(0)) resolve()
+    this.#flushing = undefined
+  }
+
+  /** The changes of the next commit. Those of one group succeed or fail together. */
+  #nextGroups(): readonly (readonly RowUpdate[])[] {
+    const groups: (readonly RowUpdate[])[] = []
+    let [bytes, count] = [0, 0]
+    for (const entry of this.#changed.values()) {
+      if (bytes >= commitBytesMax || count >= changesMax) break
+      if (this.#writing.has(entry.number)) continue
+      const group = (this.#groups.get(entry.number) ?? [entry]).filter(
+        ({ number }) => this.#changed.get(number) !== undefined
+      )
+      for (const each of group) bytes += each.bytes
+      count += group.length
+      groups.push(group.map(each => this.#changeOf(each)))
+    }
+    return groups
+  }
+
+  #dropChange({ number }: OutboxEntry): void {
+    this.#changed.delete(number)
+    this.#groups.delete(number)
+  }
+
+  #changeOf(entry: OutboxEntry): RowUpdate {
+    this.#dropChange(entry)
+    this.#writing.add(entry.number)
+    const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
+    this.#parts.invariants.assert(
+      !hasRow || !hasProvisionalDots(entry.seen.context),
+      'a stored write has seen real dots only'
+    )
+    this.#parts.invariants.assert(
+      !replaced.includes(entry),
+      'the commit that stores an entry does not delete it'
+    )
+    const operations = this.#operationsOf(entry, hasRow)
+    for (const other of replaced) operations.push(...this.#operationsOf(other, false))
+    return { entry, hasRow, replaced, operations }
+  }
+
+  #operationsOf(entry: OutboxEntry, hasRow: boolean): StorageOperation[] {
+    const operations = [operationOn(entryKey(entry), hasRow ? encodeEntry(entry) : undefined)]
+    const change = hasRow ? encodeChangeRow(entry) : undefined
+    if (change !== undefined) this.#withChangeRow.add(entry)
+    if (this.#withChangeRow.has(entry)) operations.push(operationOn(changeRowKey(entry), change))
+    return operations
+  }
+
+  /**
+   * One large entry that finds no room must not fail the others, and neither must writes that are
+   * only spare copies.
+   */
+  async #writeEach(
+    groups: readonly (readonly RowUpdate[])[],
+    failure: StoreError
+  ): Promise<readonly (StoreError | undefined)[]> {
+    const spare =
+      failure.code === 'ERR_QUOTA'
+        ? this.#parts.makeRoom().filter(entry => this.isStored(entry))
+        : []
+    if (spare.length === 0 && groups.length === 1) return [failure]
+    if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
+    return Promise.all(groups.map(changes => this.#write(changes)))
+  }
+
+  async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
+    const { clock } = this.#parts
+    const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
+    this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
+    // The rows of a large batch have taken one step to encode, and take another to store.
+    if (changes.length > writesPerStep) await pause(clock, 0)
+    if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
+    try {
+      await this.#parts.taken.write(
+        changes.flatMap(({ operations }) => operations),
+        changes.flatMap(({ entry }) => entry.marks)
+      )
+    } catch (cause) {
+      return isStoreError(cause)
+        ? cause
+        : new StoreError('ERR_IO', 'The write could not be stored on this device. Try again.', {
+            cause
+          })
+    } finally {
+      this.progressMs = clock.monotonicMs()
+    }
+    for (const { entry, hasRow, replaced } of changes) {
+      if (hasRow) this.#stored.add(entry.number)
+      else this.#stored.delete(entry.number)
+      for (const { number } of replaced) this.#stored.delete(number)
+      // The entry may have replaced others during this commit. Their rows go in its next one.
+      const left = this.takeReplaced(entry).filter(other => !replaced.includes(other))
+      if (left.length > 0) this.#replaced.set(entry.number, left)
+    }
+    return undefined
+  }
+}
+
+/** Encoding this many rows takes a few milliseconds. */
+const changesMax = 1024
+
+function operationOn(key: Uint8Array, value: Uint8Array | undefined): StorageOperation {
+  return value === undefined ? { type: 'delete', key } : { type: 'put', key, value }
+}
+
+/**
+ * Entries whose rows wait a moment, because they will probably be outdated by then. That saves a
+ * stream of puts most of its commits.
+ */
+class DelayedRows {
+  readonly #clock: Clock
+  readonly #waitMs: number
+  readonly #due: (entry: OutboxEntry) => void
+  /**
+   * Those that came since the timer was set, and those that came before. One timer for all costs
+   * less than one for each.
+   */
+  #young = new InFlightMap<number, OutboxEntry>()
+  #old = new InFlightMap<number, OutboxEntry>()
+  #cancel: (() => void) | undefined
+
+  /** An entry is `due` after `waitMs` at the earliest, and after twice that at the latest. */
+  constructor(clock: Clock, waitMs: number, due: (entry: OutboxEntry) => void) {
+    this.#clock = clock
+    this.#waitMs = waitMs
+    this.#due = due
+  }
+
+  add(entry: OutboxEntry): void {
+    this.#young.set(entry.number, entry)
+    this.#cancel ??= this.#clock.schedule(this.#waitMs, () => this.#age())
+  }
+
+  delete({ number }: OutboxEntry): void {
+    if (this.#cancel !== undefined && !this.#young.delete(number)) this.#old.delete(number)
+  }
+
+  /** Makes all entries due now. */
+  release(): void {
+    while (this.#cancel !== undefined) this.#age()
+  }
+
+  #age(): void {
+    const due = this.#old
+    this.#old = this.#young
+    this.#young = new InFlightMap()
+    this.#cancel?.()
+    this.#cancel =
+      this.#old.size === 0 ? undefined : this.#clock.schedule(this.#waitMs, () => this.#age())
+    for (const entry of due.values()) this.#due(entry)
+  }
+}

@@ -1,0 +1,51 @@
+/** What the outbox shares with the files that handle one step of a write each. */
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import type { Caller, Callers } from './callers.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { EntryMaker } from './entry-maker.ts'
+import type { Invariants } from './invariants.ts'
+import type { KeptActions } from './kept-actions.ts'
+import type { OutboxRows } from './outbox-rows.ts'
+import type { Sender } from './sender.ts'
+import type { TakenCalls } from './taken-calls.ts'
+import type { WaitingActions } from './waiting-actions.ts'
+
+export interface OutboxSteps {
+  /** See `Outbox.isDevice`. */
+  readonly isDevice: boolean
+  readonly entries: Entries
+  readonly maker: EntryMaker
+  readonly rows: OutboxRows
+  readonly callers: Callers
+  readonly sender: Sender
+  readonly actions: WaitingActions
+  readonly keptActions: KeptActions
+  /** True while a restore is being checked that may have taken this delivered write. */
+  mayBeLost(entry: OutboxEntry): boolean
+  readonly taken: TakenCalls
+  readonly invariants: Invariants
+  /** See `Outbox.isEnding`. */
+  isEnding(): boolean
+  /** Why the outbox takes no more writes; `undefined` while it runs. */
+  stopReason(): StoreError | undefined
+  /** @throws `ERR_HINTS_FULL` unless one more write of this size has room */
+  mustHaveRoom(bytes: number): void
+  /** Drops the oldest delivered entries that are past their bound. */
+  forgetOldest(): void
+  /** Calls `Outbox.onNews`. */
+  tellNews(): void
+  /** The local view follows the entry. */
+  show(entry: OutboxEntry): void
+  /** The entry's row and the local view follow it. */
+  storeAndShow(entry: OutboxEntry): void
+  remove(entry: OutboxEntry): void
+  /** `later` has seen `earlier`, and takes its place. */
+  replace(earlier: OutboxEntry, later: OutboxEntry): void
+  /** Tells the local view that the owners have the write in this record. */
+  confirm(key: Uint8Array, record: WholeRecord): void
+  /** The outcome for a caller whose write is on this device's disk. */
+  storedHere(caller: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome
+}

@@ -1,0 +1,591 @@
+/**
+ * This peer's own writes, from the call until they are safe. The local view shows them on top of
+ * what the owners have confirmed.
+ *
+ * A device puts each write here first, stores it, and sends it when it can. Other peers write
+ * directly, and their writes come here when they are acknowledged, so that a stale replica cannot
+ * hide them. This file lets a write in, and keeps its row and the local view in step with it.
+ * `README.md` in this folder follows one edit all the way, and names the files of the other steps.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { StoreError } from '../../../dynamo/core/errors.ts'
+import { outboxBytesMax, outboxWritesMax, siblingsMax } from '../../../dynamo/core/limits.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { isRoomKey } from '../../../dynamo/core/room-key.ts'
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { isInboxKey } from '../../support/inbox-key.ts'
+import type { CheckedRequestOptions } from '../../engine/input/options.ts'
+import type { Answer, KnownKey } from '../local/local-view.ts'
+import type { Overlay } from '../local/overlay.ts'
+import type { Span } from '../local/spans.ts'
+import { inSteps, writesPerStep } from '../../engine/runtime/time-slice.ts'
+import { Acknowledgements } from './acknowledgements.ts'
+import { noteBackupDots } from './backup-dots.ts'
+import { Callers, type Caller } from './callers.ts'
+import { Coalescing } from './coalescing.ts'
+import { DeliveredWrites } from './delivered-writes.ts'
+import { Drafts } from './drafts.ts'
+import { Entries } from './entries.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import { EntryMaker } from './entry-maker.ts'
+import { Waiting } from './entry-state.ts'
+import { FailedWrites } from './failed-writes.ts'
+import { Invariants } from './invariants.ts'
+import { KeptActions } from './kept-actions.ts'
+import { OfflineKeys } from './offline-keys.ts'
+import { OutboxRows } from './outbox-rows.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
+import { passOnChange } from './own-changes.ts'
+import { Rebasing } from './rebasing.ts'
+import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
+import { RestoreCheck } from './restore-check.ts'
+import { forgetOldest, isKeptForRestore, mayHaveBeenReaped } from './retention.ts'
+import { RetriedWrites } from './retried-writes.ts'
+import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
+import { TakenCalls } from './taken-calls.ts'
+import { WaitingActions } from './waiting-actions.ts'
+
+/** What the outbox tells the local view. */
+export interface OutboxView {
+  /** What `onTop` gives for the key has changed. */
+  changed(key: Uint8Array): void
+  /** The owners have acknowledged the write in this record. */
+  confirm(key: Uint8Array, record: WholeRecord): unknown
+  /** The owners have answered a read of the outbox. */
+  applyAnswer(key: Uint8Array, answer: Answer): unknown
+  find(key: Uint8Array): Promise<KnownKey | undefined>
+}
+
+/** How a write was made. */
+export interface WriteOrigin {
+  /** It is the write of an update, which was made to a fresh read. */
+  readonly isEdit?: boolean
+  /** The draft whose place it takes. */
+  readonly draft?: OutboxEntry | undefined
+}
+
+export class Outbox implements Overlay, SendingOutbox {
+  readonly invariants: Invariants = new Invariants(error => this.#halt(error))
+  readonly entries: Entries = new Entries(entry => this.#isTooOldToShow(entry), this.invariants)
+  /**
+   * True for a peer that takes its user's writes while it reaches nobody. One of weight 0 that is
+   * no client only passes them on.
+   */
+  readonly isDevice: boolean
+  readonly offlineKeys: OfflineKeys
+  readonly maker: EntryMaker
+  readonly drafts: Drafts
+  readonly retried: RetriedWrites
+  readonly acknowledgements: Acknowledgements
+  readonly failed: FailedWrites
+  readonly delivered: DeliveredWrites
+  readonly rebasing: Rebasing
+  readonly restores: RestoreCheck
+  readonly taken: TakenCalls
+  readonly actions: WaitingActions
+  view: OutboxView | undefined
+  showing: Promise<unknown> | undefined
+  /**
+   * True once the peer has begun to stop. Its page may be ending, so nobody may hear of a failure
+   * any more.
+   */
+  isEnding = false
+  /**
+   * Called when the refused entries have changed, when the peer stops, and on a peer that is not
+   * durable when an entry has changed and none is `waiting` any more.
+   */
+  onNews: (() => void) | undefined
+  readonly #parts: SenderParts
+  readonly #rows: OutboxRows
+  readonly #callers: Callers
+  readonly #coalescing: Coalescing
+  readonly #sender: Sender
+  #stopReason: StoreError | undefined
+
+  /** `storage` makes room when it is full. */
+  constructor(parts: SenderParts, storage: Storage) {
+    const { options, protocol } = parts
+    this.#parts = parts
+    this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
+    this.offlineKeys = new OfflineKeys(parts, this.entries)
+    this.maker = new EntryMaker(parts, this.entries)
+    this.taken = new TakenCalls(storage, parts.clock)
+    this.#rows = new OutboxRows({
+      storage,
+      taken: this.taken,
+      clock: parts.clock,
+      invariants: this.invariants,
+      needsRow: entry => this.#needsRow(entry),
+      written: (entry, failure) => this.#rowWritten(entry, failure),
+      makeRoom: () => this.#giveUpSpareCopies()
+    })
+    this.#callers = new Callers(
+      parts,
+      {
+        accepted: entry => {
+          entry.accept()
+          this.entries.at.waiting.order.resolved(entry)
+          this.offlineKeys.update(entry)
+        },
+        progressMs: () => this.#rows.progressMs,
+        storedHere: caller => this.#storedHere(caller),
+        failed: (entry, failure) => this.failed.storedNowhere(entry, failure)
+      },
+      this.invariants
+    )
+    this.#sender = new Sender(parts, this)
+    this.actions = new WaitingActions(parts, this.entries, name => this.#sender.wake(name, true))
+    this.entries.onMove = entry => this.actions.moved(entry)
+    const steps: OutboxSteps = {
+      isDevice: this.isDevice,
+      entries: this.entries,
+      maker: this.maker,
+      rows: this.#rows,
+      callers: this.#callers,
+      sender: this.#sender,
+      actions: this.actions,
+      keptActions: new KeptActions(parts, storage),
+      mayBeLost: entry => this.restores.mayHaveTaken(entry),
+      taken: this.taken,
+      invariants: this.invariants,
+      isEnding: () => this.isEnding,
+      stopReason: () => this.#stopReason,
+      mustHaveRoom: bytes => this.mustHaveRoom(bytes),
+      forgetOldest: () => forgetOldest(this.entries, this.isDevice, this.#forget),
+      tellNews: () => this.onNews?.(),
+      show: entry => this.#show(entry),
+      storeAndShow: entry => this.#storeAndShow(entry),
+      remove: entry => this.#remove(entry),
+      replace: (earlier, later) => this.#replace(earlier, later),
+      confirm: (key, record) => void this.view?.confirm(key, record),
+      storedHere: caller => this.#storedHere(caller)
+    }
+    this.failed = new FailedWrites(parts, steps)
+    this.drafts = new Drafts(steps)
+    this.retried = new RetriedWrites(parts, steps, this.failed)
+    this.acknowledgements = new Acknowledgements(parts, steps)
+    this.delivered = new DeliveredWrites(parts, steps)
+    this.rebasing = new Rebasing(parts, steps, this.delivered)
+    this.#coalescing = new Coalescing(parts, steps)
+    this.restores = new RestoreCheck(parts, steps, this)
+  }
+
+  /**
+   * Takes up the entries of earlier runs, and calls `advanced` for each. No other call may come
+   * before this has ended.
+   */
+  async open(advanced?: () => void): Promise<void> {
+    const { protocol, connectivity } = this.#parts
+    for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
+      advanced?.()
+      this.maker.loaded(entry)
+      this.entries.add(entry)
+      this.entries.at.waiting.order.loaded(entry)
+      this.offlineKeys.update(entry)
+    }
+    const loaded = [...this.entries.undelivered(), ...this.entries.at.delivered.entries.values()]
+    if (protocol.isClient && loaded.length > 0) await this.#rows.loadChanges(loaded)
+    // The last run may have ended between the rows of a refused put and those of its deletes.
+    for (const entry of [...this.entries.at.refused.entries.values()])
+      this.failed.refuseDeletesOf(entry)
+    for (const entry of [...this.entries.at.delivered.entries.values()]) {
+      if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
+      else if (isKeptForRestore(this.#parts, entry)) continue
+      else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
+    }
+    this.failed.ticketChanged()
+    for (const entry of [...this.entries.at.waiting.entries.values()])
+      if (entry.isOfInbox) this.actions.holdsBack(entry)
+    this.restores.start()
+    connectivity.hasUnsentWork = () => !this.isDelivered
+    connectivity.onChange(() => {
+      this.#sender.restart()
+      this.#callers.answerAllDue()
+    })
+  }
+
+  /** When the disk last made progress with the writes that calls wait for. */
+  get progressMs(): number {
+    return this.#callers.awaitsRows ? this.#rows.progressMs : -Infinity
+  }
+
+  /** Ends the run. Resolves when all rows are written. */
+  async stop(reason: StoreError): Promise<void> {
+    this.#stopReason ??= reason
+    this.#sender.stop()
+    this.actions.stop()
+    this.restores.stop()
+    await this.#rows.flushed()
+    this.#callers.stop(reason)
+    this.onNews?.()
+    const marking = this.taken.stop()
+    if (marking !== undefined) await marking
+  }
+
+  /** An invariant is broken. Unlike `stop`, this writes no further row and resolves no call. */
+  #halt(error: StoreError): void {
+    this.#stopReason = error
+    this.#sender.stop()
+    this.actions.stop()
+    this.restores.stop()
+    this.#callers.stop(error)
+    this.#parts.driver.halt(error)
+  }
+
+  // 1. A write enters.
+
+  /**
+   * True for a write that goes through the outbox. A client has no replica, so it needs the outbox
+   * even for `w: 1`. An action that waits for a file needs it on any peer.
+   */
+  takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
+    const { protocol, connectivity } = this.#parts
+    // A departure hands over the replica and not the outbox, so a write in it would stay behind.
+    if (!sloppy || protocol.isLeaving) return false
+    if (until === 'saved here' && isInboxKey(toMapKey(key))) return true
+    if (!this.isDevice) return false
+    if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
+    // The replica of a peer that is the whole cluster is all the disk that a write needs.
+    const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
+    return !isWholeCluster || this.entries.ofKey(key).some(({ stage }) => stage === 'waiting')
+  }
+
+  /**
+   * Enters a write at once, and resolves as `callers.ts` says.
+   *
+   * @throws `ERR_HINTS_FULL` if the outbox is full
+   */
+  put(
+    write: Write,
+    options: CheckedRequestOptions,
+    { isEdit = false, draft }: WriteOrigin
+  ): Promise<PutOutcome> {
+    if (this.#stopReason !== undefined) throw this.#stopReason
+    let entry = this.maker.entryOf(write, {
+      hasCallersRequestId: options.named.includes('requestId')
+    })
+    const retry = this.retried.retryOfWrite(write, options)
+    if (retry !== undefined) return retry
+    if (this.#hasTooManySiblings(entry))
+      return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
+    const replaced = this.#coalescing.replacedBy(entry, write)
+    this.mustHaveRoom(entry.bytes, replaced)
+    if (replaced.length > 0 && entry.hasCallersRequestId)
+      entry = this.maker.withFreshRequestId(entry)
+    entry.place = this.entries.at.waiting.order.placeFor([entry.key])
+    if (options.call !== undefined)
+      entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
+    if (draft !== undefined) passOnChange(this.#parts.protocol.peerId, draft, entry)
+    this.#enter(entry, new Waiting(false), replaced)
+    if (draft !== undefined) this.drafts.replace(draft, entry)
+    const outcome = this.#callers.wait(entry, write.request, options, isEdit)
+    // Also offline, so that an action waits for the work before it, and not for later work.
+    if (entry.isOfInbox) this.actions.holdsBack(entry)
+    this.#sender.wake(entry.name, true)
+    // A row waits for the acknowledgement only in a stream of calls that do not wait for their rows.
+    // A user's edit beside a backlog is no such stream.
+    if (options.until === 'saved here' || this.#callers.size < streamWritesMin)
+      this.#rows.update(entry)
+    this.#storeAndShow(entry)
+    return outcome
+  }
+
+  /** True if a batch goes through the outbox. A whole cluster too needs it for its one commit. */
+  get takesBatch(): boolean {
+    return this.isDevice && !this.#parts.protocol.isLeaving
+  }
+
+  /**
+   * Enters the writes of a batch, one for each key, and stores them in one commit. None is sent
+   * before that. They are accepted from the start, because a refusal of one cannot take back the
+   * others. Returns the outcomes that {@link put} would.
+   *
+   * @throws `ERR_HINTS_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
+   */
+  putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
+    if (this.#stopReason !== undefined) throw this.#stopReason
+    const entries = writes.map(write => this.maker.entryOf(write))
+    if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
+    const { order } = this.entries.at.waiting
+    const place = order.placeFor(writes.map(({ key }) => key))
+    const deletes = writes.filter(({ value }) => value === undefined).length
+    const batch = deletes > 0 && deletes < writes.length ? order.newPlace() : 0
+    for (const entry of entries) {
+      entry.batch = batch
+      entry.place = entry.value === undefined && batch > 0 ? batch : place
+    }
+    const replaced = entries.map((entry, index) =>
+      this.#coalescing.replacedBy(entry, writes[index] as Write)
+    )
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
+    this.mustHaveRoom(bytes, replaced.flat(), entries.length)
+    // All rows share one commit, so any entry can bring the mark.
+    if (options.call !== undefined && entries[0] !== undefined)
+      entries[0].marks = [this.taken.markOf(options.call)]
+    const outcomes = entries.map((entry, index) => {
+      const state = new Waiting(true)
+      state.awaitsCommit = true
+      this.#enter(entry, state, replaced[index] ?? [])
+      return this.#callers.wait(entry, entry.request, options, false)
+    })
+    // To encode so many rows is a step of its own.
+    if (entries.length > writesPerStep) this.#rows.expect()
+    this.#rows.updateTogether(entries)
+    this.#showAll(entries)
+    return outcomes
+  }
+
+  #showAll(entries: readonly OutboxEntry[]): void {
+    const shown = inSteps(this.#parts.clock, entries, entry => this.#show(entry))
+    if (shown === undefined) return
+    const showing = Promise.allSettled([this.showing, shown]).then(() => {
+      if (this.showing === showing) this.showing = undefined
+    })
+    this.showing = showing
+  }
+
+  #hasTooManySiblings(entry: OutboxEntry): boolean {
+    const others = this.entries.of(entry.name)
+    const unseen = others.filter(
+      other => other.stage === 'waiting' && !other.endsStep && !entry.hasSeen(other)
+    )
+    return unseen.length >= siblingsMax
+  }
+
+  #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
+    for (const mark of entry.marks) mark.isTaken = true
+    if (this.#parts.protocol.isClient) {
+      const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
+      if (previous !== undefined) entry.nameOthersSeenBy(previous)
+    }
+    entry.continueSeries(replaced)
+    state.isEndOfSeries = true
+    this.entries.move(entry, state)
+    for (const other of replaced) this.#replace(other, entry)
+  }
+
+  /**
+   * @throws `ERR_HINTS_FULL` unless writes of `moreBytes` have room in place of `replaced`
+   */
+  mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
+    const { waiting, held, refused } = this.entries.at
+    const count = waiting.size + held.size + refused.size - replaced.length
+    const bytes =
+      waiting.bytes +
+      held.bytes +
+      refused.bytes -
+      replaced.reduce((sum, other) => sum + other.bytes, 0)
+    if (count + moreWrites > outboxWritesMax || bytes + moreBytes > outboxBytesMax)
+      throw outboxFull(count, bytes, refused.size)
+  }
+
+  /**
+   * Another write is about to enter. The next commit waits until the returned function is called,
+   * but not beyond this task.
+   */
+  expectWrite(): () => void {
+    return this.#rows.expect()
+  }
+
+  /**
+   * True while an edit of the key waits for its acknowledgement. The view is then as fresh as the
+   * read that it was made to.
+   */
+  isBeingEdited(key: Uint8Array): boolean {
+    return this.entries
+      .ofKey(key)
+      .some(entry => this.#callers.of(entry).some(({ isEdit }) => isEdit))
+  }
+
+  /**
+   * Takes over a write that an earlier release had accepted, and perhaps sent. Resolves to true
+   * once it is on the disk.
+   */
+  async adopt(write: Write, madeAtMs: number): Promise<boolean> {
+    const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
+    const entry = known ?? this.maker.entryOf(write, { madeAtMs })
+    if (known === undefined) {
+      entry.mayBeStoredElsewhere = true
+      this.entries.move(entry, new Waiting(true))
+      this.#show(entry)
+    }
+    await this.#rows.save(entry)
+    this.#sender.wake(entry.name, false)
+    return this.#rows.isStored(entry) || entry.receipt !== undefined
+  }
+
+  // 2. The write is shown: the overlay of the local view.
+
+  onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
+    return this.entries.onTop(key, confirmed)
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.entries.has(key)
+  }
+
+  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array> {
+    return this.entries.keys(list, span)
+  }
+
+  /**
+   * A device that is offline for days may have a write on its screen whose kept copy was evicted.
+   * That write stays until the owners answer for its key. Otherwise the user would delete the item
+   * on the screen, and be told that it does not exist.
+   */
+  #isTooOldToShow(entry: OutboxEntry): boolean {
+    const { state } = entry
+    const isOnScreen = this.isDevice && state.stage === 'delivered' && state.isShownWithoutCopy
+    return mayHaveBeenReaped(this.#parts, entry) && !isOnScreen
+  }
+
+  // 3. The write is sent: what the sender asks.
+
+  callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined {
+    return this.#callers.of(entry).at(-1)?.options
+  }
+
+  markSent(entry: OutboxEntry): Promise<void> | undefined {
+    entry.mayBeStoredElsewhere = true
+    // The first row of a new entry will have the mark, so disk and network can work side by side.
+    return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
+  }
+
+  /** True if no write waits for a server. Refused ones wait for the application. */
+  get isDelivered(): boolean {
+    return this.entries.at.waiting.size + this.entries.at.held.size === 0
+  }
+
+  // 4. After the acknowledgement: do the owners still have the write?
+
+  confirmed(key: Uint8Array, record: WholeRecord): void {
+    this.delivered.compareWith(key, record)
+  }
+
+  /**
+   * Reads the keys of the spare copies, and sends again what the owners have lost. Returns a check
+   * that all reads are answered.
+   */
+  verifyDelivered(): () => boolean {
+    this.#sender.verifySpareCopies()
+    return () => this.#sender.unverifiedEntries().length === 0 && !this.restores.isUnderWay
+  }
+
+  ownersAnswered(key: Uint8Array, { record, isHere }: GetOutcome): void {
+    this.view?.applyAnswer(key, { record, isHere, hintedCopy: undefined })
+  }
+
+  // Rows.
+
+  /**
+   * The entries of these keys go into a backup (`backup-dots.ts`). They change at once, and it
+   * resolves when their rows have.
+   */
+  async backedUp(names: readonly string[]): Promise<void> {
+    if (this.#stopReason !== undefined) return
+    const changed = names.flatMap(name =>
+      noteBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
+    )
+    await Promise.all(changed.map(entry => this.#rows.save(entry)))
+  }
+
+  #needsRow(entry: OutboxEntry): boolean {
+    const { state } = entry
+    if (state.stage === 'draft') return this.drafts.needsRow(entry)
+    return (
+      this.entries.contains(entry) && (state.stage !== 'delivered' || state.receipt.isSpareCopy)
+    )
+  }
+
+  /** The disk is full, and an unsent write matters more than a spare copy of a delivered one. */
+  #giveUpSpareCopies(): readonly OutboxEntry[] {
+    const spares: OutboxEntry[] = []
+    for (const entry of this.entries.at.delivered.entries.values()) {
+      if (entry.receipt?.isSpareCopy !== true) continue
+      entry.receipt.isSpareCopy = false
+      spares.push(entry)
+    }
+    return spares
+  }
+
+  #rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
+    const { driver, events } = this.#parts
+    if (failure !== undefined) driver.checkGone(failure)
+    if (failure?.code === 'ERR_QUOTA' && (entry.stage === 'waiting' || entry.stage === 'draft'))
+      events.emit('storage:full', {
+        message: 'The storage is full: writes are refused until something is deleted.'
+      })
+    const unstored = this.#rows.isStored(entry) ? undefined : failure
+    const waiting = entry.state.stage === 'refused' ? entry.state.before : entry.state
+    if (waiting.stage === 'waiting' && waiting.awaitsCommit) {
+      waiting.awaitsCommit = false
+      // Unlike a single write, a batch does not try the network in place of the disk.
+      if (unstored !== undefined && this.entries.contains(entry)) {
+        this.failed.waitAgainIfRefused(entry)
+        return this.failed.storedNowhere(entry, unstored)
+      }
+      this.#sender.wake(entry.name, true)
+    }
+    this.#callers.rowWritten(entry, unstored)
+  }
+
+  // Steps that the sections above share.
+
+  /**
+   * `later` has seen `earlier`, and takes its place. It has its own request id, so it is never
+   * taken for a retry of `earlier`.
+   */
+  #replace(earlier: OutboxEntry, later: OutboxEntry): void {
+    this.invariants.assert(
+      earlier !== later && earlier.name === later.name,
+      'an outbox entry is replaced only by another one of its key'
+    )
+    if (earlier.isAcceptedAndWaiting) later.accept()
+    if (earlier.marks.length > 0)
+      later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
+    passOnChange(this.#parts.protocol.peerId, earlier, later)
+    earlier.replacement = later
+    this.entries.remove(earlier)
+    this.#rows.replace(earlier, later)
+    this.#callers.transfer(earlier, later)
+  }
+
+  #remove(entry: OutboxEntry): void {
+    this.invariants.assert(
+      entry.stage !== 'waiting',
+      'an unsent write leaves the outbox only if it is replaced or its call fails'
+    )
+    this.entries.remove(entry)
+    this.#storeAndShow(entry)
+  }
+
+  /** Like `#remove`, for a write that the confirmed state has. So the view does not change. */
+  readonly #forget = (entry: OutboxEntry): void => {
+    this.invariants.assert(entry.stage === 'delivered', 'only a delivered write is forgotten')
+    this.entries.remove(entry)
+    this.#rows.update(entry)
+  }
+
+  /** The entry has changed, entered or left. Its row and the local view follow. */
+  #storeAndShow(entry: OutboxEntry): void {
+    if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
+    else this.#rows.update(entry)
+    this.#show(entry)
+    if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
+  }
+
+  #show(entry: OutboxEntry): void {
+    this.view?.changed(entry.key)
+    this.offlineKeys.update(entry)
+  }
+
+  #storedHere({
+    entry,
+    request,
+    options
+  }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
+    return storedHereOutcome(this.#parts, this.entries, entry, request, options.w)
+  }
+}

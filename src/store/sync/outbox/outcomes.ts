@@ -1,0 +1,78 @@
+/**
+ * The outcomes that the outbox gives by itself, in the form of those that come from the protocol.
+ */
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { nothingWritten } from '../../../dynamo/protocol/wire/messages.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { hasServers } from '../../engine/driver/servers.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import { provisionalDot } from './provisional.ts'
+
+type Parts = Omit<Run, 'seal'>
+
+/** The outcome of a write that no peer was asked to take. */
+export function unsentOutcome(
+  { protocol, options }: Parts,
+  { key, request }: OutboxEntry,
+  status: PutOutcome['status']
+): PutOutcome {
+  const outcome = {
+    kind: 'put',
+    status,
+    mayHaveHappened: false,
+    coordinator: undefined,
+    durable: false,
+    request,
+    w: options.w
+  } as const
+  return { ...nothingWritten, ...outcome, n: protocol.owners(key).length }
+}
+
+/**
+ * The outcome of a write that a read has found at the owners. The view has that read, so the entry
+ * needs no dot and leaves.
+ */
+export function foundOutcome(parts: Parts, entry: OutboxEntry): PutOutcome {
+  const found = {
+    mayHaveHappened: true,
+    dot: provisionalDot(entry.request),
+    stamp: 1,
+    siblings: 1,
+    durable: hasServers(parts)
+  }
+  return { ...unsentOutcome(parts, entry, 'ok'), ...found }
+}
+
+/**
+ * The outcome of a write that is on this device's disk. `request` is that of the entry, or of a
+ * write that the entry stands for.
+ */
+export function storedHereOutcome(
+  parts: Parts,
+  entries: Entries,
+  entry: OutboxEntry,
+  request: RequestId,
+  w: number
+): PutOutcome {
+  const { protocol } = parts
+  const { key, name, receipt } = entry
+  const [self, owners] = [protocol.peerId, protocol.owners(key)]
+  const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
+  return {
+    ...unsentOutcome(parts, entry, 'ok'),
+    mayHaveHappened: true,
+    request,
+    dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),
+    stamp: receipt?.stamp ?? 1,
+    wallTime: hybridTime(entry.madeAtMs, []),
+    coordinator: self,
+    acknowledged: [self],
+    hinted: owners.includes(self) ? [] : [self],
+    durable: entry.stage === 'delivered' && hasServers(parts),
+    siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
+    w: Math.min(protocol.writeQuorum(key, w), Math.max(owners.length, 1))
+  }
+}

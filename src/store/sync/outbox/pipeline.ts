@@ -1,0 +1,98 @@
+/**
+ * Sends the writes of later places without waiting for the answers to earlier ones. They all go to
+ * one coordinator, which begins each when those before it are acknowledged
+ * (`dynamo/protocol/requests/put-turns.ts`). So a backlog keeps its order without a round trip for each
+ * place. Where no such coordinator is found, entries wait for their places.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { outboxInFlightMax, turnsBeforeMax } from '../../../dynamo/core/limits.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { SendOrder } from './send-order.ts'
+
+/** One attempt to send an entry through the pipeline. */
+export interface Flight {
+  readonly entry: OutboxEntry
+  readonly via: PeerId
+  readonly turn: string
+  /** The flights that must be acknowledged first. Empty for an entry whose place has come. */
+  after: readonly Flight[]
+  /** Resolves when its put has left, or never will. The flights behind it must not leave before. */
+  readonly left: PromiseWithResolvers<void>
+  /** The first place in which a flight comes after it. Later places need not name it. */
+  followedFrom: number
+}
+
+export class Pipeline {
+  readonly #parts: Pick<Run, 'protocol' | 'random'>
+  readonly #order: SendOrder
+  readonly #flights = new Set<Flight>()
+  /** Halves with each failure, since all that is behind the failed write was sent in vain. */
+  #flightsMax = outboxInFlightMax
+  /** True from a failure until all flights have ended. */
+  #isBroken = false
+  #lastTurn: number | undefined
+
+  constructor(parts: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
+    this.#parts = parts
+    this.#order = order
+  }
+
+  /** The entries up to this place may be sent, or offered to {@link join}. */
+  get lastPlace(): number {
+    const isOpen = !this.#isBroken && this.#flights.size < this.#flightsMax
+    return isOpen ? this.#order.firstUnsentPlace : this.#order.firstPlace
+  }
+
+  /** `undefined` if the entry cannot go this way, or no other would gain by it. */
+  join(entry: OutboxEntry): Flight | undefined {
+    if (this.#isBroken || !this.#order.hasSeveralPlaces) return undefined
+    const { key, place } = entry
+    const coordinators = this.#parts.protocol.orderingCoordinators(key)
+    const [first] = this.#flights
+    const via = first?.via ?? this.#best(coordinators)
+    if (via === undefined || !coordinators.includes(via)) return undefined
+    const isEarly = place > this.#order.firstPlace
+    const after = isEarly
+      ? [...this.#flights].filter(each => each.entry.place < place && each.followedFrom >= place)
+      : []
+    if (after.length > turnsBeforeMax || (isEarly && after.length === 0)) return undefined
+    for (const each of after) each.followedFrom = place
+    const left = Promise.withResolvers<void>()
+    const flight = { entry, via, turn: this.#nextTurn(), after, left, followedFrom: Infinity }
+    this.#flights.add(flight)
+    this.#order.sent(entry)
+    return flight
+  }
+
+  /** To be called before the entry is acknowledged or fails. */
+  ended(flight: Flight, isAcknowledged: boolean): void {
+    if (!this.#flights.delete(flight)) return
+    flight.left.resolve()
+    // Otherwise each flight would keep all those before it in memory.
+    flight.after = []
+    if (isAcknowledged) this.#flightsMax = Math.min(this.#flightsMax + 1, outboxInFlightMax)
+    else {
+      if (!this.#isBroken) this.#flightsMax = Math.ceil(this.#flightsMax / 2)
+      this.#isBroken = true
+      this.#order.unsent(flight.entry)
+    }
+    if (this.#flights.size === 0) this.#isBroken = false
+  }
+
+  /** The one that can coordinate the most of the waiting lists. */
+  #best(coordinators: readonly PeerId[]): PeerId | undefined {
+    const others = this.#order
+      .someKeys()
+      .flatMap(key => this.#parts.protocol.orderingCoordinators(key))
+    const listsOf = (peer: PeerId): number => others.filter(other => other === peer).length
+    return coordinators.toSorted((a, b) => listsOf(b) - listsOf(a))[0]
+  }
+
+  /** They begin at random, because a coordinator may still remember those of the last run. */
+  #nextTurn(): string {
+    this.#lastTurn ??= Number.parseInt(toHex(this.#parts.random.bytes(6)), 16)
+    return (++this.#lastTurn).toString(16).padStart(16, '0')
+  }
+}

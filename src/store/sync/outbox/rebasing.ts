@@ -1,0 +1,202 @@
+/**
+ * What a device does before it gives up a write that the app's model has rejected. The server has
+ * judged all that is new to it in the value. That may be more than the user's own change: edits of
+ * others that a restore has lost, or fields that a `put` has only restated (`README.md`, "Rebasing").
+ */
+import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { seenWritesMax, valueBytesMax } from '../../../dynamo/core/limits.ts'
+import { beginningFirst } from '../../../dynamo/core/versions/beginning.ts'
+import { covers, equalContexts, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
+import { resentSiblingsIn } from '../../../dynamo/core/versions/lost-dots.ts'
+import { descends } from '../../../dynamo/core/versions/order.ts'
+import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import { supersededBy } from '../../../dynamo/core/versions/puts.ts'
+import {
+  isDeleted,
+  maximalSiblings,
+  recordExpiryMs,
+  seenOf,
+  type Seen,
+  type Sibling,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { deviceOf } from '../../crdt/actors.ts'
+import { writtenBy } from '../../crdt/attempts.ts'
+import { decodeStore, encodeStore, textOfStore, type DotStore } from '../../crdt/dot-store.ts'
+import { mergeWithOriginals } from '../../crdt/originals.ts'
+import type { OwnChange } from '../../crdt/own-change.ts'
+import { rebasedStore, unseenRemovals, wasDeletedBetween } from '../../crdt/store-rebase.ts'
+import type { DeliveredWrites } from './delivered-writes.ts'
+import type { OutboxEntry } from './entry.ts'
+import { Waiting } from './entry-state.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { ofDataTypes } from './own-changes.ts'
+import { withoutProvisional } from './provisional.ts'
+import type { SenderParts } from './sender.ts'
+
+/** A write is rebased twice, unless the owners' value keeps changing under it. */
+const rebasesMax = 8
+
+/** `'send'` the key's writes again, or the owners have all of the change, or the rejection stands. */
+export type AfterRejection = 'send' | 'arrived' | 'rejected'
+
+interface Rebased {
+  readonly value: Uint8Array
+  readonly expiresAtMs: number
+  /** The part of the change that has to wait for lost edits of others. */
+  readonly removals: OwnChange['leaves']
+}
+
+export class Rebasing {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+  readonly #delivered: DeliveredWrites
+
+  constructor(parts: SenderParts, steps: OutboxSteps, delivered: DeliveredWrites) {
+    this.#parts = parts
+    this.#steps = steps
+    this.#delivered = delivered
+  }
+
+  /** `record` is a fresh read of the owners, and lacks the rejected write. */
+  async afterRejection(entry: OutboxEntry, record: WholeRecord): Promise<AfterRejection> {
+    const { state } = entry
+    if (state.stage !== 'waiting' || state.rebases >= rebasesMax) return 'rejected'
+    if (!this.#resendEarlier(entry, record)) {
+      const rebased = ofDataTypes(() => this.#rebased(entry, record)) ?? 'rejected'
+      state.onlyRemovesLost = rebased === 'waits'
+      if (rebased === 'arrived') return rebased
+      if (typeof rebased !== 'string') await this.#rewrite(entry, record, rebased)
+      // The lost edits may have come back between the rejection and this read.
+      else if (!buildsOnLost(entry, record) || equalContexts(record.context, state.lastRead))
+        return 'rejected'
+    }
+    state.rebases += 1
+    state.lastRead = record.context
+    return 'send'
+  }
+
+  /** The device's own lost writes go first, since the change of this one leaves them out. */
+  #resendEarlier(entry: OutboxEntry, record: WholeRecord): boolean {
+    const earlier = this.#steps.entries
+      .of(entry.name)
+      .filter(other => other.number < entry.number && entry.hasSeen(other) && !other.isIn(record))
+    for (const other of earlier)
+      if (other.receipt?.isSpareCopy === true) this.#delivered.missingAtOwners(other, other.receipt)
+    return earlier.some(({ stage }) => stage === 'waiting')
+  }
+
+  #rebased(entry: OutboxEntry, record: WholeRecord): Rebased | 'arrived' | 'waits' | 'rejected' {
+    const { change, value, request } = entry
+    const theirs = storeIn(record)
+    if (change === undefined || value === undefined) return 'rejected'
+    const written = storeOfWrite(value, request)
+    if (!isSameEntry(entry, written, record)) return 'rejected'
+    const rebase = { device: deviceOf(this.#parts.protocol.peerId), written, change }
+    const theirExpiryMs = recordExpiryMs(record) ?? 0
+    const expiresAtMs = change.setsExpiry ? entry.expiresAtMs : theirExpiryMs
+    const effectOf = (store: DotStore, expiryMs: number): string =>
+      `${expiryMs} ${textOfStore(mergeWithOriginals([theirs ?? store, store]))}`
+    const removals = buildsOnLost(entry, record) ? unseenRemovals(change, theirs) : new Map()
+    const wasStored = entry.formerDot !== undefined
+    for (const keepsRestated of wasStored ? [true] : [true, false]) {
+      const store = rebasedStore({ ...rebase, keepsRestated }, theirs)
+      if (store === undefined) break
+      const effect = effectOf(store, expiresAtMs)
+      if (theirs !== undefined && effect === effectOf(theirs, theirExpiryMs)) {
+        if (removals.size > 0) return 'waits'
+        if (wasStored) return 'arrived'
+      }
+      const bytes = encodeStore(store)
+      if (effect !== effectOf(written, entry.expiresAtMs) && bytes.length <= valueBytesMax)
+        return { value: bytes, expiresAtMs, removals }
+    }
+    return 'rejected'
+  }
+
+  /** Resolves when the new form is on the disk, so that all later attempts have the same bytes. */
+  async #rewrite(entry: OutboxEntry, record: WholeRecord, rebased: Rebased): Promise<void> {
+    const { entries, rows } = this.#steps
+    const { formerDot } = entry
+    // Whoever names a write says that she has all of it. Others may still have the whole write.
+    const request = entry.mayBeStoredElsewhere
+      ? requestOf(entry.request, rebased.value)
+      : entry.request
+    this.#splitOff(entry, rebased.removals)
+    entry.wasBuiltOnLost = buildsOnLost(entry, record)
+    entries.rewrite(entry, { ...rebased, request, seen: seenAmong(record, entry) })
+    if (formerDot !== undefined) entry.nameFormerDot(formerDot)
+    this.#parts.metrics.count('outbox.rebased')
+    rows.updateTogether([entry, ...entries.builtOn(entry)])
+    this.#steps.show(entry)
+    await rows.save(entry)
+  }
+
+  /**
+   * Cleo ticks a point, Ben unticks it, and a restore loses both edits. If Ben is back first, there is
+   * no tick to remove, and Cleo's device would bring it back. So that removal stays a write of its own.
+   */
+  #splitOff(entry: OutboxEntry, removals: OwnChange['leaves']): void {
+    const { change, formerDot, value, request } = entry
+    if (change === undefined || value === undefined || removals.size === 0) return
+    const rest = this.#steps.maker.withFreshRequestId(entry)
+    // The note on its counts must keep the name of the first request.
+    rest.value = encodeStore(storeOfWrite(value, request))
+    rest.change = { ...change, leaves: removals }
+    rest.place = this.#steps.entries.at.waiting.order.placeFor([entry.key])
+    rest.mayBeStoredElsewhere = true
+    if (formerDot !== undefined) rest.nameFormerDot(formerDot)
+    const withoutTheirDots = [...removals.keys()].map(path => [path, []] as const)
+    entry.change = { ...change, leaves: new Map([...change.leaves, ...withoutTheirDots]) }
+    const state = new Waiting(true)
+    state.rebases = entry.state.stage === 'waiting' ? entry.state.rebases + 1 : 0
+    this.#steps.entries.move(rest, state)
+  }
+}
+
+/** True if the write was made on top of writes that the owners have lost since. */
+export function buildsOnLost(entry: OutboxEntry, { context }: WholeRecord): boolean {
+  return entry.wasBuiltOnLost || !descends(context, entry.seen.context)
+}
+
+/**
+ * False if the owners lack the entry that the write has edited. They have none, or a deleted one. Or
+ * they have an earlier entry under that id, whose delete is lost: a rebase would bring it back.
+ */
+function isSameEntry(
+  { change, seen }: OutboxEntry,
+  written: DotStore,
+  record: WholeRecord
+): boolean {
+  if (record.siblings.length === 0) return change?.isCreation === true
+  const isEarlierEntry = ({ dot, value }: Sibling<Uint8Array>): boolean =>
+    value !== undefined &&
+    covers(seen.context, dot) &&
+    wasDeletedBetween(decodeStore(value), written)
+  return !isDeleted(record) && !record.siblings.some(isEarlierEntry)
+}
+
+function storeOfWrite(value: Uint8Array, request: RequestId): DotStore {
+  return writtenBy(withoutValue(request), decodeStore(value))
+}
+
+function storeIn(record: WholeRecord): DotStore | undefined {
+  const stores = maximalSiblings(record).flatMap(({ value, request }) =>
+    value === undefined ? [] : storeOfWrite(value, request)
+  )
+  return stores.length === 0 ? undefined : mergeWithOriginals(stores)
+}
+
+/**
+ * The rebased write supersedes the same siblings as the whole write would, so whoever has seen the
+ * whole write may supersede it in turn. But it must not cover a lost write of another device. That
+ * device would take its write for arrived, and not send it again.
+ */
+function seenAmong(record: WholeRecord, { seenToSend }: OutboxEntry): Seen {
+  const named = [...seenToSend.writes, ...resentSiblingsIn(record, seenToSend.context)]
+  const siblings = supersededBy(record.siblings, seenToSend.context, named)
+  const unseen = record.siblings.filter(each => !siblings.includes(each)).map(({ dot }) => dot)
+  const { context, writes } = seenOf({ context: withoutDots(record.context, unseen), siblings })
+  const names = beginningFirst([...seenToSend.writes.filter(isBeginning), ...writes])
+  return withoutProvisional({ context, writes: names.slice(0, seenWritesMax) })
+}

@@ -1,0 +1,145 @@
+/**
+ * Entries of the outbox as applications see them, and what the outbox tells an application's
+ * author. All of it can cross to another tab.
+ */
+import { counted } from '../../../dynamo/core/text/counted.ts'
+import { StoreError, type ErrorCode, type WriteOutcome } from '../../../dynamo/core/errors.ts'
+import { outboxBytesMax, outboxWritesMax } from '../../../dynamo/core/limits.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { OutboxWrite, UnsentWrite } from '../../api/sync.ts'
+import { textOf } from '../../support/text.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { RefusalReason, Refused } from './entry-state.ts'
+import { namedKey } from '../../support/key-names.ts'
+
+/** A `StoreError` as plain data. */
+interface PlainError {
+  readonly code: ErrorCode
+  readonly message: string
+  readonly outcome: WriteOutcome
+}
+
+export interface Refusal extends OutboxWrite {
+  readonly error: PlainError
+  readonly details: { readonly requestId: string; readonly reason?: string | undefined }
+}
+
+/** What has changed among the refused writes. With `isFirst`, `added` has them all. */
+export interface RefusalNews {
+  readonly isFirst: boolean
+  readonly added: readonly Refusal[]
+  /** The ids of those that were retried or discarded. */
+  readonly removed: readonly string[]
+}
+
+const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, message: string] } = {
+  forbidden: [
+    'ERR_FORBIDDEN',
+    'The ticket of this device has no grant to write it. ' +
+      'The write is kept, and is sent when a ticket has the grant. ' +
+      'Call discard() to give it up.'
+  ],
+  'max-keys': [
+    'ERR_MAX_KEYS',
+    'The servers hold as many keys as they may (keysMax). The write is kept: ' +
+      'call retry() when they have room, or discard() to give it up.'
+  ],
+  'list-full': [
+    'ERR_LIST_FULL',
+    'The list has as many items as the ticket allows (itemsMax). The write is kept: ' +
+      'call retry() when the list has room, or discard() to give it up.'
+  ],
+  rejected: [
+    'ERR_REJECTED',
+    'The write is kept: call retry() when that has changed, or discard() to give it up.'
+  ],
+  'too-many-siblings': [
+    'ERR_TOO_MANY_SIBLINGS',
+    'The key has as many concurrent values as it may. The write is kept: ' +
+      'merge them with an update and call retry(), or call discard() to give it up.'
+  ]
+}
+
+/** The number alone would not do, because a later run may give it to another entry. */
+export function idOf({ request, number }: OutboxEntry): string {
+  return `${request}-${number}`
+}
+
+export function refusalError(
+  { key, mayBeStoredElsewhere }: OutboxEntry,
+  { reason, words }: Refused
+): PlainError {
+  const [code, why] = reasons[reason]
+  const said = words === undefined ? '' : `${textOf(words)} `
+  const message = `The write to ${namedKey(key)} was not accepted. ${said}${why}`
+  return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
+}
+
+/** The refused entry with this id. Another tab may have retried or discarded it already. */
+export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefined {
+  const entry = at.refused.entries.get(Number(id.slice(id.indexOf('-') + 1)))
+  return entry !== undefined && idOf(entry) === id ? entry : undefined
+}
+
+export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
+  return entries
+    .undelivered()
+    .map(entry => ({ ...described(entry), state: entry.stage as UnsentWrite['state'] }))
+}
+
+/** Returns a function that tells what has changed since it was last called. */
+export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) => void): () => void {
+  let reportedIds: ReadonlySet<string> | undefined
+  return () => {
+    const before = reportedIds
+    const refused = [...entries().at.refused.entries.values()].sort((a, b) => a.number - b.number)
+    const now = (reportedIds = new Set(refused.map(idOf)))
+    const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
+    const removed = [...(before ?? [])].filter(id => !now.has(id))
+    if (before !== undefined && added.length + removed.length === 0) return
+    tell({ isFirst: before === undefined, added: added.flatMap(refusalOf), removed })
+  }
+}
+
+export function outboxFull(writes: number, bytes: number, refused: number): StoreError {
+  const advice =
+    refused > 0
+      ? `The owners have refused ${refused} of them: retry or discard those (peer.refused()).`
+      : 'They are sent when a server can be reached, which makes room. ' +
+        'Until then, ask the user to go online.'
+  const message =
+    'This write was not saved, because the outbox of this device is full: ' +
+    `it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ` +
+    `${outboxWritesMax} writes or ${outboxBytesMax} bytes. ` +
+    `${advice} peer.outbox() lists them.`
+  return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
+}
+
+export function tooManyUnsentSiblings(): StoreError {
+  return new StoreError(
+    'ERR_TOO_MANY_SIBLINGS',
+    'A key of this batch has as many unsent concurrent values as it may. Nothing was written; ' +
+      'merge them with an update first.'
+  )
+}
+
+function refusalOf(entry: OutboxEntry): readonly Refusal[] {
+  const { state, request } = entry
+  if (state.stage !== 'refused') return []
+  const details = { requestId: request, ...(state.words && { reason: textOf(state.words) }) }
+  return [{ ...described(entry), error: refusalError(entry, state), details }]
+}
+
+function described(entry: OutboxEntry): OutboxWrite {
+  const { key, value, madeAtMs } = entry
+  const [list, item = key] = partsOf(key) ?? []
+  return {
+    id: idOf(entry),
+    keys: [key.slice()],
+    values: [value?.slice()],
+    list: list && textOf(list),
+    item: textOf(item),
+    madeAt: madeAtMs
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Turns the news of refusals, which may come from another tab, into what `peer.refused()` shows.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { RefusedWrite } from '../../api/sync.ts'
+import { live, type Live } from '../../support/live.ts'
+import type { Refusal, RefusalNews } from './refusals.ts'
+
+interface RefusalCalls {
+  /** Calls `tell` with all refused writes, and then with each change, until the peer stops. */
+  follow(tell: (news: RefusalNews) => Promise<void>): Promise<unknown>
+  decide(id: string, decision: 'retry' | 'discard'): Promise<void>
+}
+
+/**
+ * The live value of `peer.refused()`, in the calling tab. It follows the outbox from now on, so
+ * that `snapshot()` is right without a subscriber.
+ */
+export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly RefusedWrite[]> {
+  let byId = new Map<string, RefusedWrite>()
+  let writes: readonly RefusedWrite[] = []
+  let show: ((writes: readonly RefusedWrite[]) => void) | undefined
+  const writeOf = ({
+    error: { code, message, outcome },
+    details,
+    ...write
+  }: Refusal): RefusedWrite => ({
+    ...write,
+    error: new StoreError(code, message, { outcome, details }),
+    retry: () => decide(write.id, 'retry'),
+    discard: () => decide(write.id, 'discard')
+  })
+  const tell = async ({ isFirst, added, removed }: RefusalNews): Promise<void> => {
+    const before = byId
+    if (isFirst) byId = new Map()
+    for (const id of removed) byId.delete(id)
+    for (const refusal of added) byId.set(refusal.id, before.get(refusal.id) ?? writeOf(refusal))
+    const now = [...byId.values()].sort((a, b) => a.madeAt - b.madeAt)
+    if (now.length === writes.length && now.every((write, index) => write === writes[index])) return
+    writes = now
+    show?.(now)
+  }
+  // It ends only with the peer, and then the last list stays.
+  follow(tell).catch(() => undefined)
+  const { subscribe } = live(writes, (set, signal) => {
+    show = set
+    signal.addEventListener('abort', () => (show = undefined))
+    set(writes)
+  })
+  return { subscribe, snapshot: () => writes }
+}

@@ -1,0 +1,248 @@
+/**
+ * What a device does when it learns that the servers were put back to a backup. It verifies all its
+ * spare copies, whether or not a screen shows them, and then looks for lost actions. `README.md` has
+ * the steps, under "After a restore".
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import {
+  emptyContext,
+  equalContexts,
+  type CausalContext
+} from '../../../dynamo/core/versions/causal-context.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { nothingSeen } from '../../../dynamo/core/versions/record.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { firstIntact } from '../../engine/disk/intact-rows.ts'
+import type { Restore } from '../../engine/driver/connectivity.ts'
+import type { LocalView } from '../local/local-view.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import type { DeliveredWrites } from './delivered-writes.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import type { FailedWrites } from './failed-writes.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import { buildsOnLost } from './rebasing.ts'
+import { isKeptForRestore, isOutlived } from './retention.ts'
+import type { SenderParts } from './sender.ts'
+
+interface CheckingOutbox {
+  readonly delivered: DeliveredWrites
+  readonly failed: FailedWrites
+  readonly view: Pick<LocalView, 'find'> | undefined
+  adopt(write: Write, madeAtMs: number): Promise<boolean>
+}
+
+/** The time of the last restore that this device has checked to the end. */
+const checkedKey = metaKey('checked-restore/1')
+const lookMs = { first: 100, later: 2000, atRejected: 20_000 } as const
+/** A write that keeps failing, as on a full server, holds the device's actions back this long. */
+const holdMsMax = 30_000
+const othersResendMs = 12_000
+/** The hello that tells the backup's age has taken some time. */
+const marginMs = 2000
+
+export class RestoreCheck {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+  readonly #outbox: CheckingOutbox
+  /** Of each rejected write: what the owners had of its key when it was last tried. */
+  readonly #triedAt = new WeakMap<OutboxEntry, CausalContext | 'final'>()
+  #heardAtMs = 0
+  #verifyingSinceMs = -Infinity
+  #unchecked: Restore | undefined
+  #state: 'loading' | 'idle' | 'running' | 'stopped' = 'loading'
+  #wake: (() => void) | undefined
+
+  constructor(parts: SenderParts, steps: OutboxSteps, outbox: CheckingOutbox) {
+    this.#parts = parts
+    this.#steps = steps
+    this.#outbox = outbox
+    if (steps.isDevice) parts.connectivity.onRestore = restore => this.#heard(restore)
+  }
+
+  get isUnderWay(): boolean {
+    return this.#unchecked !== undefined
+  }
+
+  /**
+   * True while the other devices are probably reconnecting too. A rejected write is then only sent
+   * again. Rebased, Ben's closing of a job would overtake Cleo's report, which needs an open job.
+   */
+  get areOthersResending(): boolean {
+    return this.#parts.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
+  }
+
+  /** The outbox has its entries. */
+  start(): void {
+    if (this.#state === 'stopped') return
+    this.#state = 'idle'
+    this.#parts.connectivity.onChange(() => this.#forgetOutlived())
+    if (this.isUnderWay) void this.#run()
+  }
+
+  stop(): void {
+    this.#state = 'stopped'
+    this.#wake?.()
+  }
+
+  /** True for a spare copy that was acknowledged between the backup and the unchecked restore. */
+  mayHaveTaken({ receipt }: OutboxEntry): boolean {
+    const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
+    if (backupAtMs === 0 || receipt?.isSpareCopy !== true) return false
+    return receipt.wallMs >= backupAtMs - marginMs && wallTimeMs(receipt.wallTime) <= atMs
+  }
+
+  #heard(restore: Restore): void {
+    // A restored app also looks like a rebuilt cluster, after its hello.
+    if (this.#heardAtMs > 0 && restore.atMs <= this.#heardAtMs) return
+    this.#heardAtMs = restore.atMs
+    this.#unchecked = restore
+    this.#steps.actions.isPaused = true
+    if (this.#state === 'idle') void this.#run()
+    else this.#wake?.()
+  }
+
+  async #run(): Promise<void> {
+    this.#state = 'running'
+    do {
+      try {
+        while (this.#unchecked !== undefined && this.#isRunning) await this.#check(this.#unchecked)
+        await this.#retryRejected()
+      } catch (error) {
+        if (!this.#isRunning) return
+        this.#parts.options.logger.warn('the check after a restore has failed, and is repeated', {
+          message: String(error)
+        })
+        this.#resumeActions()
+      }
+    } while (await this.#rest(this.isUnderWay ? lookMs.later : lookMs.atRejected))
+  }
+
+  async #check(restore: Restore): Promise<void> {
+    const { storage } = this.#parts
+    const row = await firstIntact(storage, [checkedKey])
+    if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
+      if (!(await this.#verifyWrites(restore))) return
+      while (!(await this.#listLostActions()))
+        if (!(await this.#rest(lookMs.later)) || this.#unchecked !== restore) return
+      // A reload must find the lost writes waiting, or check them again.
+      await this.#steps.rows.flushed()
+      const value = utf8(String(restore.atMs))
+      await storage.write([{ type: 'put', key: checkedKey, value }]).catch(() => undefined)
+    }
+    if (this.#unchecked !== restore) return
+    this.#unchecked = undefined
+    this.#resumeActions()
+    this.#forgetOutlived()
+  }
+
+  /** False if the peer has stopped, or has heard of a later restore. */
+  async #verifyWrites(restore: Restore): Promise<boolean> {
+    const { sender, entries } = this.#steps
+    const copies = [...entries.at.delivered.entries.values()].map(
+      entry => [entry, entry.receipt] as const
+    )
+    this.#verifyingSinceMs = this.#parts.clock.monotonicMs()
+    sender.verifySpareCopies()
+    for (let heldMs = 0; ; heldMs += lookMs.first) {
+      if (!(await this.#rest(heldMs < holdMsMax ? lookMs.first : lookMs.later))) return false
+      if (this.#unchecked !== restore) return false
+      // No read can tell of a write in a vanished team. Sent again, it is refused, and so listed.
+      for (const [entry, receipt] of copies) {
+        if (receipt === undefined || receipt !== entry.receipt || !entries.contains(entry)) continue
+        if (!this.mayHaveTaken(entry) || !isLostIn(restore, receipt.wallMs) || this.#mayRead(entry))
+          continue
+        this.#outbox.delivered.missingAtOwners(entry, receipt)
+        sender.wake(entry.name, false)
+      }
+      const unverified = sender.unverifiedEntries()
+      const resent = copies
+        .map(([entry]) => entry)
+        .filter(entry => entry.stage === 'waiting' && entries.contains(entry))
+      if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isOfInbox)) continue
+      this.#resumeActions()
+      if (unverified.length === 0) return true
+    }
+  }
+
+  /** False if the owners have not answered. */
+  async #listLostActions(): Promise<boolean> {
+    const { keptActions, sender, entries } = this.#steps
+    const { protocol, random, clock } = this.#parts
+    const writes = await keptActions.lost(async key => {
+      const record = await sender.ownersRecord(key)
+      // A watch shows a lost answer for some seconds more. The page would take it for the answer to
+      // the action that is put back, and remove that action.
+      const known = record?.siblings.length === 0 ? await this.#outbox.view?.find(key) : undefined
+      if (known !== undefined && known.confirmed.siblings.length > 0) return undefined
+      return record && entries.onTop(key, record)
+    })
+    if (writes === undefined || !this.#isRunning) return false
+    for (const { key, value } of writes) {
+      const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
+      const write = { key, value, request, seen: nothingSeen, isUpdate: false, expiresAtMs: 0 }
+      await this.#outbox.adopt(write, Math.max(Math.floor(clock.wallMs()), 1))
+    }
+    return true
+  }
+
+  /**
+   * Ben has edited a job that Ada had added, and he may add none. So even his own change is rejected
+   * until her device has been back, which can take days. It is tried again whenever the entry has changed.
+   */
+  async #retryRejected(): Promise<void> {
+    const { entries, sender } = this.#steps
+    for (const entry of [...entries.at.refused.entries.values()]) {
+      const [{ state }, before] = [entry, this.#triedAt.get(entry) ?? emptyContext]
+      if (state.stage !== 'refused' || state.reason !== 'rejected') continue
+      if (before === 'final' || !this.#mayRead(entry) || !this.#isRunning) continue
+      const record = await sender.ownersRecord(entry.key)
+      if (record === undefined || entry.state !== state || !entries.contains(entry)) continue
+      const mayPass = buildsOnLost(entry, record)
+      this.#triedAt.set(entry, mayPass ? record.context : 'final')
+      if (!mayPass || equalContexts(record.context, before)) continue
+      await this.#outbox.failed.retry(entry)
+    }
+  }
+
+  /** Only a server can tell that there has been no restore, however long the device was away. */
+  #forgetOutlived(): void {
+    if (this.isUnderWay || this.#state === 'stopped' || !this.#parts.connectivity.isReaching) return
+    for (const entry of [...this.#steps.entries.at.delivered.entries.values()]) {
+      const isOnScreen = entry.state.stage === 'delivered' && entry.state.isShownWithoutCopy
+      if (isKeptForRestore(this.#parts, entry) && isOutlived(this.#parts, entry) && !isOnScreen)
+        this.#steps.remove(entry)
+    }
+  }
+
+  #resumeActions(): void {
+    const { actions, sender } = this.#steps
+    if (!actions.isPaused) return
+    actions.isPaused = false
+    sender.restart()
+  }
+
+  get #isRunning(): boolean {
+    return this.#state === 'running'
+  }
+
+  #mayRead({ key }: OutboxEntry): boolean {
+    return this.#parts.tickets?.grants('read', key) ?? true
+  }
+
+  /** Waits, and then until a server is reached. False if the peer has stopped. */
+  async #rest(delayMs: number): Promise<boolean> {
+    const { clock, connectivity } = this.#parts
+    if (this.#isRunning) await within(clock, delayMs, wake => void (this.#wake = wake))
+    await connectivity.when(() => connectivity.isReaching || !this.#isRunning, undefined)
+    return this.#isRunning
+  }
+}
+
+/** There is no margin, or it would cover the stored edit of a member who was removed just then. */
+function isLostIn({ lostSpansMs: times = [] }: Restore, timeMs: number): boolean {
+  return times.some(
+    (fromMs, at) => at % 2 === 0 && fromMs <= timeMs && timeMs <= (times[at + 1] ?? Infinity)
+  )
+}

@@ -1,0 +1,100 @@
+/** How long, and how many, delivered writes stay in the outbox. */
+import {
+  keptWriteBytesMax,
+  keptWritesMax,
+  recentWriteBytesMax,
+  recentWritesMax,
+  spareCopyMsMin,
+  tombstoneGraceMsMin
+} from '../../../dynamo/core/limits.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Receipt } from './entry-state.ts'
+
+type Parts = Pick<Run, 'clock' | 'protocol'>
+
+/** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
+const recentMs = tombstoneGraceMsMin / 2
+/** Several times what a commit takes to reach the bucket. */
+const streamLagMs = 10_000
+
+/**
+ * Notes when a write was acknowledged. Only a spare copy needs the times that hold over a
+ * reload.
+ */
+export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void {
+  receipt.monotonicMs = clock.monotonicMs()
+  receipt.absences = protocol.absences
+  if (!receipt.isSpareCopy) return
+  receipt.wallMs = Math.max(Math.floor(clock.wallMs()), 1)
+  receipt.clusterMs = protocol.clusterMs
+}
+
+/**
+ * True for a delivered write that may have been deleted and reaped since. For half a grace period
+ * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
+ * that is away, so both must agree that the write is young.
+ */
+export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: OutboxEntry): boolean {
+  if (receipt === undefined) return false
+  if (
+    clock.monotonicMs() - receipt.monotonicMs < recentMs &&
+    receipt.absences === protocol.absences
+  )
+    return false
+  const ageMs = Math.max(
+    Math.abs(clock.wallMs() - receipt.wallMs),
+    protocol.clusterMs - receipt.clusterMs
+  )
+  return !receipt.isSpareCopy || ageMs >= protocol.tombstoneGraceMs / 2
+}
+
+/**
+ * True for a spare copy that stays when it is too old to show. Last night's backup may be a day old,
+ * and a server tells its clients which of their writes a restore may have taken.
+ */
+export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
+  return protocol.isClient && receipt?.isSpareCopy === true && !receipt.isUnreadRepetition
+}
+
+/** True if such a copy is so young that the server's backup stream may still lack the write. */
+export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isOfInbox
+}
+
+/** True if such a copy is older than any backup that should be restored. */
+export function isOutlived(parts: Parts, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs >= spareCopyMsMin && mayHaveBeenReaped(parts, entry)
+}
+
+/**
+ * True for a write that is too young to have been deleted and reaped. One with a caller's id may
+ * repeat a write of any age.
+ */
+export function isTooYoungToBeReaped(
+  { clock }: Parts,
+  { madeAtMs, hasCallersRequestId }: OutboxEntry
+): boolean {
+  return !hasCallersRequestId && Math.abs(clock.wallMs() - madeAtMs) < recentMs
+}
+
+/**
+ * Gives the oldest delivered writes to `forget`, a sixteenth at a time: a `Map` finds its oldest
+ * entry more slowly after each deletion.
+ */
+export function forgetOldest(
+  { at: { delivered } }: Entries,
+  isDevice: boolean,
+  forget: (entry: OutboxEntry) => void
+): void {
+  const countMax = isDevice ? keptWritesMax : recentWritesMax
+  const bytesMax = isDevice ? keptWriteBytesMax : recentWriteBytesMax
+  if (delivered.size <= countMax && delivered.bytes <= bytesMax) return
+  for (const oldest of delivered.entries.values()) {
+    if (delivered.size <= (countMax * 15) / 16 && delivered.bytes <= (bytesMax * 15) / 16) return
+    forget(oldest)
+  }
+}

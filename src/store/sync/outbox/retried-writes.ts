@@ -1,0 +1,123 @@
+/** Answers a call whose write the outbox has taken already, so that the write counts once. */
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { seenWritesMax } from '../../../dynamo/core/limits.ts'
+import { nothingSeen, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
+import type { OutboxEntry, Write } from './entry.ts'
+import type { FailedWrites } from './failed-writes.ts'
+import type { OutboxSteps } from './outbox-steps.ts'
+import type { SenderParts } from './sender.ts'
+
+export class RetriedWrites {
+  readonly #parts: SenderParts
+  readonly #steps: OutboxSteps
+  readonly #failed: FailedWrites
+
+  constructor(parts: SenderParts, steps: OutboxSteps, failed: FailedWrites) {
+    this.#parts = parts
+    this.#steps = steps
+    this.#failed = failed
+  }
+
+  // A tab repeats a call.
+
+  /** True if this batch was taken. One whose commit is under way is waited for, since that may fail. */
+  async hasBatch(call: TabCall): Promise<boolean> {
+    await this.#steps.taken.load()
+    if (this.#steps.taken.own(call)?.row !== 'stored') await this.#steps.rows.flushed()
+    return this.#steps.taken.own(call) !== undefined
+  }
+
+  /** Answers a call that is not made again, because the write `request` stands for it. */
+  answerAgain(
+    key: Uint8Array,
+    request: RequestId,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    const entry = this.#entryFor(key, request)
+    if (entry !== undefined) return this.#answerRetry(entry, request, options)
+    // Nobody knows any more who has acknowledged the write, so the answer promises the least.
+    const write = { key, seen: nothingSeen, value: undefined, request, isUpdate: false }
+    const gone = this.#steps.maker.entryOf({ ...write, expiresAtMs: 0 })
+    return Promise.resolve(this.#steps.storedHere({ entry: gone, request, options }))
+  }
+
+  // A caller retries a write under its request id.
+
+  /** The entry that has this write, or an edit that was made to it. */
+  #entryFor(key: Uint8Array, request: RequestId): OutboxEntry | undefined {
+    return this.#steps.entries
+      .ofKey(key)
+      .find(entry => entry.request === request || entry.follows.includes(request))
+  }
+
+  /** Answers the retry of a put or a delete, if an entry stands for its write. */
+  retryOfWrite(
+    { key, request }: Write,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> | undefined {
+    const entry = this.#entryFor(key, request)
+    if (entry === undefined || this.#isRetryForOwners(entry, request)) return undefined
+    return this.#answerRetry(entry, request, options)
+  }
+
+  /** Answers the retry of an update, if an entry stands for a write that `isMeant`. */
+  retryOfUpdate(
+    key: Uint8Array,
+    isMeant: (request: RequestId) => boolean,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> | undefined {
+    for (const entry of this.#steps.entries.ofKey(key)) {
+      const request = [entry.request, ...entry.follows].find(isMeant)
+      if (request === undefined) continue
+      if (this.#isRetryForOwners(entry, request)) return undefined
+      return this.#answerRetry(entry, request, options)
+    }
+    return undefined
+  }
+
+  /** The owners know best what has become of an acknowledged write, so they answer its retry. */
+  #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
+    return (
+      entry.request === request &&
+      entry.receipt !== undefined &&
+      this.#parts.connectivity.isReaching
+    )
+  }
+
+  /** Answers the retry of a write that `entry` has. It is the same write, so it counts once. */
+  #answerRetry(
+    entry: OutboxEntry,
+    request: RequestId,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    this.#steps.invariants.mustHold()
+    if (entry.receipt !== undefined)
+      return Promise.resolve(this.#steps.storedHere({ entry, request, options }))
+    const outcome = this.#steps.callers.wait(entry, request, options, false)
+    this.#failed.waitAgainIfRefused(entry)
+    this.#steps.rows.update(entry)
+    this.#steps.sender.wake(entry.name, true)
+    return outcome
+  }
+
+  /**
+   * A read has shown what became of a retried write. The whole record is shown from now on. A part
+   * of it would hide values that other writes have replaced, without showing those writes.
+   */
+  readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
+    const entry = this.#steps.entries
+      .ofKey(key)
+      .find(each => each.request === request && each.receipt !== undefined)
+    if (entry === undefined || !entry.isIn(record)) return
+    this.#steps.entries.setReadBack(entry, record)
+    // The row has no room for the record. So the entry takes over the request ids of the writes
+    // that the first attempt superseded. The ids hide those writes after a reload or a resend.
+    const own = record.siblings.find(sibling => sibling.request === request)
+    if (own !== undefined)
+      entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
+    this.#steps.storeAndShow(entry)
+    this.#steps.forgetOldest()
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * Keeps awaited writes in their order. An app adds 300 lines to an order, awaits each, and then
+ * marks the order as complete. Offline those calls resolve long before their writes are sent, and
+ * the mark must still not arrive first.
+ *
+ * So every entry has a *place*, which is a number. Entries of one place travel side by side, and
+ * only after all entries of earlier places. A write takes a new place if a call for another
+ * list has resolved in the last one. The lines share a place, and the mark has the next.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { Counts } from '../../../dynamo/core/containers/counts.ts'
+import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { OutboxEntry } from './entry.ts'
+
+/** How long the writes of a list may go on failing before later places stop waiting for them. */
+const failingMsMax = 5000
+
+/** The list of a key, by {@link toMapKey}. All keys of one part count as one list. */
+export function listOf(key: Uint8Array): string {
+  const list = partsOf(key)?.[0]
+  return list === undefined ? '' : toMapKey(list)
+}
+
+/** So many lists are looked at to choose a coordinator. */
+const sampledListsMax = 8
+
+/** The places of some entries. */
+class Places {
+  readonly #counts = new Counts<number>()
+  /** Behind the first, there may be some that have no entry any more. */
+  readonly #queue = new DeadlineQueue<number>()
+
+  get first(): number {
+    return this.#queue.next()
+  }
+
+  get size(): number {
+    return this.#counts.size
+  }
+
+  add({ place }: OutboxEntry): void {
+    if (!this.#counts.has(place)) this.#queue.add(place, place)
+    this.#counts.add(place, 1)
+  }
+
+  delete({ place }: OutboxEntry): void {
+    const queue = this.#queue
+    this.#counts.add(place, -1)
+    while (queue.first !== undefined && !this.#counts.has(queue.first)) queue.takeDue(Infinity)
+  }
+}
+
+export class SendOrder {
+  #lastPlace = 1
+  /** The lists for which a call of the last place has resolved. Two tell as much as all. */
+  #resolvedLists: readonly string[] = []
+  /** The waiting entries that hold later places back, by their list. */
+  readonly #holding = new Map<string, Set<OutboxEntry>>()
+  readonly #places = new Places()
+  /** Those of them that are in the pipeline, and the places of the others. */
+  readonly #sent = new Set<OutboxEntry>()
+  readonly #unsentPlaces = new Places()
+  /** Since when the writes of a list have failed, without a success in between. */
+  readonly #failingSinceMs = new Map<string, number>()
+
+  /** The entries up to this place may be sent. */
+  get firstPlace(): number {
+    return this.#places.first
+  }
+
+  /** All entries before this place are in the pipeline (`pipeline.ts`). */
+  get firstUnsentPlace(): number {
+    return this.#unsentPlaces.first
+  }
+
+  get hasSeveralPlaces(): boolean {
+    return this.#places.size > 1
+  }
+
+  /** A key of each of the first few lists that have waiting entries. */
+  someKeys(): readonly Uint8Array[] {
+    const keys: Uint8Array[] = []
+    for (const [entry] of this.#holding.values())
+      if (entry !== undefined && keys.push(entry.key) === sampledListsMax) break
+    return keys
+  }
+
+  /** The place for writes of these keys that are made now. */
+  placeFor(keys: readonly Uint8Array[]): number {
+    const mustWait = this.#resolvedLists.some(list => keys.some(key => listOf(key) !== list))
+    return mustWait ? this.newPlace() : this.#lastPlace
+  }
+
+  newPlace(): number {
+    this.#resolvedLists = []
+    return ++this.#lastPlace
+  }
+
+  /** The calls of an earlier run may all have resolved, so this run's writes come after them. */
+  loaded({ place, batch }: OutboxEntry): void {
+    this.#lastPlace = Math.max(this.#lastPlace, place + 1, batch + 1)
+  }
+
+  /** The call of an entry has ended before the owners acknowledged its write. */
+  resolved({ place, key }: OutboxEntry): void {
+    if (place < this.#lastPlace || this.#resolvedLists.length > 1) return
+    const list = listOf(key)
+    if (!this.#resolvedLists.includes(list)) this.#resolvedLists = [...this.#resolvedLists, list]
+  }
+
+  /** The entry is waiting. An action may wait for a video, so it holds no other write back. */
+  add(entry: OutboxEntry): void {
+    if (entry.isOfInbox) return
+    const list = listOf(entry.key)
+    this.#holding.set(list, (this.#holding.get(list) ?? new Set<OutboxEntry>()).add(entry))
+    this.#places.add(entry)
+    this.#unsentPlaces.add(entry)
+  }
+
+  /** The entry has gone into the pipeline. */
+  sent(entry: OutboxEntry): void {
+    if (this.#holding.get(listOf(entry.key))?.has(entry) !== true) return
+    this.#sent.add(entry)
+    this.#unsentPlaces.delete(entry)
+  }
+
+  /** The entry has come out of the pipeline without an acknowledgement. */
+  unsent(entry: OutboxEntry): void {
+    if (this.#sent.delete(entry)) this.#unsentPlaces.add(entry)
+  }
+
+  /** The entry holds no other back any more. If it still waits, it keeps its own place. */
+  delete(entry: OutboxEntry): void {
+    const list = listOf(entry.key)
+    const holding = this.#holding.get(list)
+    if (holding?.delete(entry) !== true) return
+    this.#places.delete(entry)
+    if (!this.#sent.delete(entry)) this.#unsentPlaces.delete(entry)
+    if (holding.size === 0) this.#holding.delete(list)
+  }
+
+  /**
+   * An attempt has failed while the device reached a peer. Owners with a full disk may fail for
+   * days, and must not stop the writes of other lists.
+   */
+  failed({ key }: OutboxEntry, nowMs: number): void {
+    const list = listOf(key)
+    const sinceMs = this.#failingSinceMs.get(list) ?? nowMs
+    this.#failingSinceMs.set(list, sinceMs)
+    if (nowMs - sinceMs < failingMsMax) return
+    for (const entry of this.#holding.get(list) ?? []) this.delete(entry)
+  }
+
+  /** The owners have given their final answer to an entry. */
+  answered({ key }: OutboxEntry): void {
+    if (this.#failingSinceMs.size > 0) this.#failingSinceMs.delete(listOf(key))
+  }
+
+  /** The device reaches nobody, so the failures so far were probably those of its link. */
+  disconnected(): void {
+    this.#failingSinceMs.clear()
+  }
+}

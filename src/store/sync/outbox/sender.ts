@@ -1,0 +1,645 @@
+/**
+ * Sends the entries of the outbox as ordinary puts, and *verifies* those that may not be safe: it
+ * reads their keys, to see whether the owners have them.
+ *
+ * Each key has one request under way, so its entries arrive in order. Different keys go side by
+ * side as far as their places allow (`send-order.ts`), and a key that fails waits by itself.
+ */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
+import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
+import { none } from '../../../dynamo/core/containers/short-list.ts'
+import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
+import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { WritePace } from '../../engine/access/write-pace.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { hasServers, reachableServers, serverCopies } from '../../engine/driver/servers.ts'
+import type { CheckedRequestOptions } from '../../engine/input/options.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import type { Entries } from './entries.ts'
+import type { OutboxEntry } from './entry.ts'
+import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from './entry-state.ts'
+import type { Invariants } from './invariants.ts'
+import { hasProvisionalDots, isProvisional } from './provisional.ts'
+import { foundOutcome } from './outcomes.ts'
+import { Pipeline, type Flight } from './pipeline.ts'
+import { listOf, type SendOrder } from './send-order.ts'
+import { UploadWindow } from './upload-window.ts'
+
+/**
+ * The pause before keys that have failed are tried again. It doubles, because a full disk stays
+ * full.
+ */
+const pauseMs = { first: 250, longest: 15_000 } as const
+/** The longest time between two looks at the rates of the ticket. */
+const slowingMsMax = 2000
+/** The slowest link that a large value is given time for, at its first attempt and at any. */
+const bytesPerMsMin = { first: 16, ever: 2 } as const
+/**
+ * A write up to this size needs no time on the link to speak of. So while its caller waits, it does
+ * not queue behind large ones.
+ */
+const smallBytesMax = 4096
+/** Writes under way that make a stream. No user types into so many keys at once. */
+export const streamWritesMin = 12
+/** Attempts after which owners are believed that deny a grant which the ticket here has. */
+const forbiddenTriesMax = 6
+/**
+ * Attempts after which a write is refused although its key could not be read. Its user must hear of
+ * it in the end.
+ */
+const refusalTriesMax = 12
+
+/** What the sender asks of the outbox, and tells it. */
+export interface SendingOutbox {
+  readonly entries: Entries
+  readonly invariants: Invariants
+  readonly actions: { holdsBack(entry: OutboxEntry): boolean }
+  readonly failed: {
+    refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void
+    /**
+     * An attempt has failed for a reason that may pass. Without an outcome, it never left this
+     * peer.
+     */
+    postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void
+  }
+  readonly delivered: {
+    /** A fresh read of the owners has the acknowledged entry. */
+    foundAtOwners(entry: OutboxEntry, record: WholeRecord): void
+    /** A fresh read of the owners lacks the acknowledged entry. */
+    missingAtOwners(entry: OutboxEntry, receipt: Receipt): void
+  }
+  readonly restores: { readonly areOthersResending: boolean }
+  readonly rebasing: {
+    afterRejection(
+      entry: OutboxEntry,
+      record: WholeRecord
+    ): Promise<'send' | 'arrived' | 'rejected'>
+  }
+  /** The options of a call that waits for the entry. */
+  callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
+  /**
+   * Notes that the entry may be stored elsewhere from now on. If its row says otherwise, it returns
+   * a promise for the new row.
+   */
+  markSent(entry: OutboxEntry): Promise<void> | undefined
+  readonly acknowledgements: {
+    /** `wasSent` is true if an earlier attempt may have been stored. */
+    take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
+    /** A durable peer has the write of a held entry. */
+    reachedServer(entry: OutboxEntry, receipt: Receipt): void
+  }
+  /**
+   * The owners have answered a read. The view must have that before an entry leaves it, or it would
+   * show what the entry had replaced.
+   */
+  ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
+}
+
+export type SenderParts = Omit<Run, 'seal'>
+
+export class Sender {
+  readonly #parts: SenderParts
+  readonly #outbox: SendingOutbox
+  /**
+   * Keys that may have something to do. Those whose callers wait do not queue behind a week of
+   * offline work.
+   */
+  readonly #urgent = new Queue()
+  readonly #backlog = new Queue()
+  /** Urgent keys whose large writes wait for room in the window. */
+  readonly #bulky = new Queue()
+  /** Keys whose entries wait for earlier places, by their own place. */
+  #early = new DeadlineQueue<string>()
+  /** Those of them that the pipeline has not taken. They wait for the earlier places' answers. */
+  #passedOver = new DeadlineQueue<string>()
+  readonly #order: SendOrder
+  readonly #pipeline: Pipeline
+  readonly #window = new UploadWindow()
+  readonly #busy = new Set<string>()
+  readonly #paused = new Set<string>()
+  /** Failed attempts in a row, by key. */
+  readonly #failures = new Map<string, number>()
+  /** Delivered entries that the owners may have lost, and whose keys are yet to be read. */
+  readonly #unverified = new WeakSet<OutboxEntry>()
+  readonly #pace = new WritePace()
+  #cancelSlowing: (() => void) | undefined
+  #pauseMs: number = pauseMs.first
+  #cancel: (() => void) | undefined
+  #isStopped = false
+
+  constructor(parts: SenderParts, outbox: SendingOutbox) {
+    this.#parts = parts
+    this.#outbox = outbox
+    this.#order = outbox.entries.at.waiting.order
+    this.#pipeline = new Pipeline(parts, this.#order)
+  }
+
+  get isStreaming(): boolean {
+    return this.#busy.size >= streamWritesMin
+  }
+
+  /** The key has something new to do. */
+  wake(name: string, isUrgent: boolean): void {
+    // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
+    if (!this.#parts.connectivity.isReaching) return
+    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    this.#startRequests()
+  }
+
+  /**
+   * Asks the owners soon whether they have this delivered entry. The answer that lacked it may only
+   * have been stale.
+   */
+  verifySoon(entry: OutboxEntry): void {
+    if (!this.#isGranted('read', entry)) return
+    this.#unverified.add(entry)
+    this.#pause(entry.name)
+  }
+
+  /**
+   * Asks the owners now whether they still have the writes of the spare copies. The latest go
+   * first, because a rollback loses those.
+   */
+  verifySpareCopies(): void {
+    for (const entry of this.#outbox.entries.at.delivered.entries.values())
+      if (entry.receipt?.isSpareCopy === true) this.#unverified.add(entry)
+    this.restart()
+  }
+
+  /** The delivered entries that the owners have yet to be asked about, latest first. */
+  unverifiedEntries(): readonly OutboxEntry[] {
+    return [...this.#outbox.entries.at.delivered.entries.values()]
+      .filter(entry => this.#needsVerifying(entry))
+      .reverse()
+  }
+
+  markVerified(entry: OutboxEntry): void {
+    this.#unverified.delete(entry)
+  }
+
+  /** Another peer has become reachable, so everything is tried at once. */
+  restart(): void {
+    if (this.#isStopped || !this.#parts.connectivity.isReaching) return this.#order.disconnected()
+    const { waiting, held } = this.#outbox.entries.at
+    this.#urgent.clear()
+    this.#backlog.clear()
+    this.#bulky.clear()
+    this.#early = new DeadlineQueue()
+    this.#passedOver = new DeadlineQueue()
+    for (const entry of [
+      ...waiting.entries.values(),
+      ...held.entries.values(),
+      ...this.unverifiedEntries()
+    ])
+      this.#enqueue(entry.name, entry)
+    this.#pauseMs = pauseMs.first
+    this.#resume()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelSlowing?.()
+    this.#cancel?.()
+  }
+
+  /** `next` is the entry of the key that is to be sent or verified. */
+  #enqueue(name: string, next: OutboxEntry | undefined): void {
+    const isUrgent = next !== undefined && this.#outbox.callersOptions(next) !== undefined
+    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+  }
+
+  /** Takes up the keys whose place has come. */
+  #enqueueDue(): void {
+    this.#enqueueUpTo(this.#passedOver, this.#order.firstPlace)
+    this.#enqueueUpTo(this.#early, this.#pipeline.lastPlace)
+  }
+
+  #enqueueUpTo(keys: DeadlineQueue<string>, place: number): void {
+    while (keys.first !== undefined && keys.next() <= place) {
+      const due = keys.takeDue(Infinity) as string
+      this.#enqueue(due, this.#nextEntry(due))
+    }
+  }
+
+  /** True if a waiting entry must not be sent yet. Its key comes up again when that may change. */
+  #holdsBack(entry: OutboxEntry): boolean {
+    const { state, place, name } = entry
+    const { entries } = this.#outbox
+    if (state.stage !== 'waiting') return false
+    if (state.awaitsCommit) return true
+    if (entry.isOfInbox && this.#outbox.actions.holdsBack(entry)) return true
+    if (place > this.#pipeline.lastPlace) {
+      this.#early.add(place, name)
+      return true
+    }
+    if (place > this.#order.firstPlace) return false
+    if (!entries.awaitsPuts(entry)) return false
+    // Its place has come before its puts are acknowledged, so their owners keep failing. Like those
+    // puts, this key then holds no other back.
+    for (const each of entries.of(name)) this.#order.delete(each)
+    this.#pause(name)
+    return true
+  }
+
+  #startRequests(): void {
+    while (!this.#isStopped && this.#parts.connectivity.isReaching) {
+      if (this.#busy.size >= outboxInFlightMax) return
+      const waitMs = this.#pace.waitMs(
+        this.#parts.tickets?.held?.terms,
+        this.#parts.clock.monotonicMs()
+      )
+      if (waitMs > 0) return this.#slowDown(waitMs)
+      this.#enqueueDue()
+      const { hasRoom } = this.#window
+      const name = hasRoom
+        ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
+        : this.#urgent.shift()
+      if (name === undefined) return
+      const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
+      if (entry !== undefined && this.#holdsBack(entry)) continue
+      if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
+      else if (entry !== undefined) this.#begin(entry)
+      else if (!this.#busy.has(name)) this.#failures.delete(name)
+    }
+  }
+
+  /** An entry whose place has not come yet goes through the pipeline, or waits on. */
+  #begin(entry: OutboxEntry): void {
+    const isWaiting = entry.stage === 'waiting'
+    const mayJoin =
+      isWaiting && this.#isGranted('write', entry) && !this.#outbox.entries.awaitsPuts(entry)
+    const flight = mayJoin ? this.#pipeline.join(entry) : undefined
+    if (flight === undefined && isWaiting && entry.place > this.#order.firstPlace)
+      this.#passedOver.add(entry.place, entry.name)
+    else void this.#attempt(entry, flight)
+  }
+
+  /**
+   * The rates of the ticket are used up. Callers do not wait for that: their writes are safe on
+   * this device.
+   */
+  #slowDown(waitMs: number): void {
+    // A new ticket may allow more, so a long wait is looked at again.
+    this.#cancelSlowing ??= this.#parts.clock.schedule(Math.min(waitMs, slowingMsMax), () => {
+      this.#cancelSlowing = undefined
+      this.#startRequests()
+    })
+    for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
+      this.#backlog.push(name)
+      const entry = this.#nextEntry(name)
+      if (entry !== undefined) this.#outbox.failed.postponed(entry, undefined)
+    }
+  }
+
+  #nextEntry(name: string): OutboxEntry | undefined {
+    const entries = this.#outbox.entries.of(name)
+    const mayAsk = ({ key }: OutboxEntry): boolean =>
+      !hasServers(this.#parts) || reachableServers(this.#parts, key).length > 0
+    return (
+      entries.find(({ stage }) => stage === 'waiting') ??
+      entries.find(entry =>
+        entry.stage === 'held'
+          ? mayAsk(entry)
+          : entry.stage === 'delivered' && this.#needsVerifying(entry)
+      )
+    )
+  }
+
+  async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
+    const { name, bytes, state, receipt } = entry
+    this.#busy.add(name)
+    const sinceMs = this.#parts.clock.monotonicMs()
+    this.#window.begun(bytes)
+    this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
+    let isDone = false
+    try {
+      if (state.stage === 'waiting') isDone = await this.#send(entry, state, flight)
+      else if (receipt !== undefined) isDone = await this.#verify(entry, receipt)
+    } catch (error) {
+      if (this.#outbox.invariants.broken !== undefined) return
+      if (!isStoreError(error) || error.code === 'ERR_INTERNAL') this.#report(error)
+      if (entry.stage === 'waiting' && !this.#isStopped)
+        this.#outbox.failed.postponed(entry, undefined)
+    }
+    if (flight !== undefined) this.#pipeline.ended(flight, false)
+    this.#busy.delete(name)
+    this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
+    if (isDone) {
+      this.#failures.delete(name)
+      const next = this.#nextEntry(name)
+      if (next !== undefined) this.#enqueue(name, next)
+      if (state.stage === 'waiting' && entry.stage !== 'waiting') this.#order.answered(entry)
+    } else {
+      if (entry.stage === 'waiting' && this.#parts.connectivity.isReaching)
+        this.#order.failed(entry, this.#parts.clock.monotonicMs())
+      this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
+      this.#pause(name)
+    }
+    if (this.#failures.size === 0) this.#pauseMs = pauseMs.first
+    this.#startRequests()
+  }
+
+  /** False if the attempt has failed, and the entry has to be tried again after a pause. */
+  async #send(entry: OutboxEntry, state: Waiting, flight: Flight | undefined): Promise<boolean> {
+    const wasSent = entry.mayBeStoredElsewhere
+    if (!this.#isGranted('write', entry)) {
+      const isDone = await this.#refuse(entry, 'forbidden', undefined)
+      // This may take no request, so a week of refused work would otherwise be one long step.
+      await pause(this.#parts.clock, 0)
+      return isDone
+    }
+    const marked = wasSent ? undefined : this.#outbox.markSent(entry)
+    if (marked !== undefined) await marked
+    const { invariants } = this.#outbox
+    if (invariants.broken !== undefined) return true
+    invariants.assert(entry.mayBeStoredElsewhere, 'a write is marked as sent before it is sent')
+    invariants.assert(!hasProvisionalDots(entry.seen.context), 'owners are sent real dots only')
+    const before = flight?.after ?? none
+    if (before.length > 0) await Promise.all(before.map(({ left }) => left.promise))
+    const outcome = await this.#put(entry, state, wasSent, flight)
+    // A provisional dot says that the owners know the write only as superseded, so the entry
+    // leaves.
+    const mayLeave =
+      outcome.dot === undefined ||
+      !isProvisional(outcome.dot) ||
+      (await this.#readBeforeLeaving(entry)) !== undefined
+    if (this.#isStopped) return true
+    if (!mayLeave) return false
+    const { status, acknowledged, dot, mayHaveHappened } = outcome
+    if (flight !== undefined) this.#pipeline.ended(flight, status === 'ok')
+    // A device accepts its user's write even if fewer than W peers have it.
+    if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
+      this.#outbox.acknowledgements.take(entry, outcome, wasSent)
+      return true
+    }
+    entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
+    // The fault may be that of a write before it. It is judged when it is sent in its own place.
+    if (before.length > 0) return true
+    return status === 'rejected' ? this.#rejected(entry, outcome) : this.#failed(entry, outcome)
+  }
+
+  /** The model may have rejected the write for more than its user's own change. */
+  async #rejected(entry: OutboxEntry, outcome: PutOutcome): Promise<boolean> {
+    const { entries, rebasing, acknowledgements } = this.#outbox
+    if (entry.isAcceptedAndWaiting && this.#outbox.restores.areOthersResending) return false
+    const mayCarryMore = entry.change !== undefined || entries.of(entry.name).length > 1
+    if (!mayCarryMore || !this.#isGranted('read', entry)) return this.#failed(entry, outcome)
+    const record = await this.ownersRecord(entry.key)
+    if (this.#isStopped || entry.stage !== 'waiting' || !entries.contains(entry)) return true
+    if (record === undefined)
+      return (
+        (this.#failures.get(entry.name) ?? 0) >= refusalTriesMax && this.#failed(entry, outcome)
+      )
+    const next = entry.isIn(record) ? 'arrived' : await rebasing.afterRejection(entry, record)
+    if (next === 'arrived') acknowledgements.take(entry, foundOutcome(this.#parts, entry), true)
+    return next !== 'rejected' || this.#failed(entry, outcome)
+  }
+
+  /** True if the entry needs no further attempt. */
+  #failed(entry: OutboxEntry, outcome: PutOutcome): boolean | Promise<boolean> {
+    const { status } = outcome
+    const reason = refusalReasons.find(each => each === status)
+    if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
+      return this.#refuse(entry, reason, outcome)
+    this.#outbox.failed.postponed(entry, outcome)
+    return false
+  }
+
+  /**
+   * Reads the key before it reports a refusal. Suppose that an attempt was stored but its answer
+   * was lost, and then the user's grant ended. The next attempt is refused, and the user would hear
+   * that a write has failed which everybody else can see.
+   */
+  async #refuse(
+    entry: OutboxEntry,
+    reason: RefusalReason,
+    outcome: PutOutcome | undefined
+  ): Promise<boolean> {
+    // The refusal was quicker than the disk. The call resolves first, so that its write is kept.
+    if (this.#outbox.callersOptions(entry)?.until === 'saved here') return false
+    const wasGranted = this.#isGranted('write', entry)
+    const record = await this.#readBeforeLeaving(entry)
+    if (record === undefined && (this.#failures.get(entry.name) ?? 0) < refusalTriesMax)
+      return false
+    if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
+      return true
+    if (record !== undefined && entry.isIn(record))
+      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#parts, entry), true)
+    else if (wasGranted || !this.#isGranted('write', entry))
+      this.#outbox.failed.refused(entry, reason, outcome)
+    return true
+  }
+
+  /**
+   * An entry leaves the view if it is refused, or the owners know it only as superseded. What they
+   * have must be there first, since it may contain the write. The record is empty where no read is
+   * due, and `undefined` if the read has failed.
+   */
+  async #readBeforeLeaving(entry: OutboxEntry): Promise<WholeRecord | undefined> {
+    if (
+      this.#isStopped ||
+      this.#outbox.callersOptions(entry) !== undefined ||
+      !this.#isGranted('read', entry)
+    )
+      return emptyRecord
+    const read = await this.#read(entry.key)
+    if (read.status === 'ok' && !this.#isStopped) this.#outbox.ownersAnswered(entry.key, read)
+    return read.status === 'ok' || read.status === 'too-large' ? read.record : undefined
+  }
+
+  /** True if the owners' refusal is probably out of date soon, so that the write is sent again. */
+  #mayRefusalPass(entry: OutboxEntry, reason: RefusalReason): boolean {
+    const failures = this.#failures.get(entry.name) ?? 0
+    // The ticket here has the grant, so the owners have probably judged by an earlier one. They
+    // learn of a new one within seconds.
+    if (reason === 'forbidden') return failures < forbiddenTriesMax
+    if (reason === 'rejected') return this.#parts.tickets?.hasNewLabels === true
+    if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
+    // Offline, a user deleted an item of a full list and added another. Different keys are sent
+    // side by side, so the addition may have overtaken the delete that makes room for it.
+    // A delete that waits for the puts of a batch may be waiting for this very write.
+    const { entries } = this.#outbox
+    const list = listOf(entry.key)
+    for (const { value, key, name } of entries.at.waiting.entries.values())
+      if (value === undefined && listOf(key) === list)
+        if (!entries.of(name).some(each => entries.awaitsPuts(each))) return true
+    return failures === 0
+  }
+
+  /**
+   * Whether this device must not coordinate the write itself. Suppose that a server has stored an
+   * attempt, and its answer was lost. A server would recognise the retry. This device would mint a
+   * second dot, and the user could see the write come back beside a later one. The device takes
+   * that risk only while no server can be reached, so that the other devices get the write.
+   */
+  #notHere({ key }: OutboxEntry, wasSent: boolean): PutCall['notHere'] {
+    if (reachableServers(this.#parts, key).length === 0) return undefined
+    return wasSent ? 'ever' : 'once-forwarded'
+  }
+
+  #put(
+    entry: OutboxEntry,
+    state: Waiting,
+    wasSent: boolean,
+    flight: Flight | undefined
+  ): Promise<PutOutcome> {
+    const { calls, protocol, options, metrics } = this.#parts
+    const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
+    const asked = this.#outbox.callersOptions(entry) ?? options
+    // A value that is too large for the link's speed gets more time at each attempt, or it would
+    // never arrive.
+    const firstMs = asked.timeoutMs + Math.max(bytes - smallBytesMax, 0) / bytesPerMsMin.first
+    const longerMs = Math.min(
+      firstMs * 2 ** (this.#failures.get(entry.name) ?? 0),
+      asked.timeoutMs + bytes / bytesPerMsMin.ever
+    )
+    const subject = {
+      kind: 'write',
+      signal: undefined,
+      bytes,
+      timeoutMs: Math.min(Math.floor(longerMs), timeoutMsMax)
+    } as const
+    metrics.count('put.started')
+    const outcome = calls.run(subject, (call, failed, timeoutMs) => {
+      const w = protocol.writeQuorum(key, asked.w)
+      const [madeAtMs, series] = state.isAccepted ? [entry.madeAtMs, entry.seriesToSend] : [0, none]
+      const put = {
+        key,
+        seen: entry.seenToSend,
+        value,
+        request,
+        w,
+        sloppy: true,
+        timeoutMs,
+        isUpdate,
+        expiresAtMs,
+        madeAtMs,
+        series
+      }
+      const order = flight && {
+        via: flight.via,
+        turn: flight.turn,
+        after: flight.after.map(({ turn }) => turn)
+      }
+      protocol.put(call, { ...put, order, notHere: this.#notHere(entry, wasSent) }, failed)
+      flight?.left.resolve()
+    })
+    return outcome as Promise<PutOutcome>
+  }
+
+  /**
+   * Finds out whether an acknowledged entry is safe. The entry is sent again only if the owners
+   * lack it. If its write was superseded long ago, an owner could take it for a new write, and the
+   * user would see the old value come back.
+   */
+  async #verify(entry: OutboxEntry, receipt: Receipt): Promise<boolean> {
+    const { key, name, stage } = entry
+    const isUnchanged = (): boolean =>
+      !this.#isStopped && entry.stage === stage && this.#outbox.entries.contains(entry)
+    const mayRead = this.#isGranted('read', entry)
+    if (stage === 'held' && mayRead) {
+      const isSafe =
+        !hasServers(this.#parts) ||
+        (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
+      if (!isUnchanged()) return true
+      if (isSafe) this.#outbox.acknowledgements.reachedServer(entry, receipt)
+      // The devices that have the write hand it to a server as soon as they reach one. So they get
+      // one pause for that, before a read asks whether they still have it.
+      if (isSafe || !this.#failures.has(name)) return isSafe
+    }
+    const read = mayRead ? await this.#read(key) : undefined
+    if (read?.status === 'ok' && !this.#isStopped) this.#outbox.ownersAnswered(key, read)
+    if (!isUnchanged()) return true
+    if (read !== undefined && read.status !== 'ok') return false
+    this.#unverified.delete(entry)
+    // A context that is full may have forgotten the write's actor. Sent again, the write could come
+    // back beside the value that has superseded it.
+    const mayHaveIt =
+      read !== undefined &&
+      (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)
+    if (mayHaveIt) this.#outbox.delivered.foundAtOwners(entry, read.record)
+    else this.#outbox.delivered.missingAtOwners(entry, receipt)
+    return !mayHaveIt || stage === 'delivered'
+  }
+
+  /** The owners' record, which the view gets too. `undefined` if the read has failed. */
+  async ownersRecord(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const read = await this.#read(key).catch(() => undefined)
+    if (read?.status !== 'ok' || this.#isStopped) return undefined
+    this.#outbox.ownersAnswered(key, read)
+    return read.record
+  }
+
+  #read(key: Uint8Array): Promise<GetOutcome> {
+    const { calls, protocol, options } = this.#parts
+    const r = Math.max(Math.min(options.r, protocol.countedOwners(key).length), 1)
+    const outcome = calls.run(
+      { kind: 'read', signal: undefined, bytes: 0, timeoutMs: options.timeoutMs },
+      (call, failed, timeoutMs) =>
+        protocol.read(call, { key, r, timeoutMs, sloppy: true, known: undefined }, failed)
+    )
+    return outcome as Promise<GetOutcome>
+  }
+
+  /**
+   * Only a read can show that the owners have lost a write, and the grant for that may have gone
+   * since an answer lacked the write.
+   */
+  #needsVerifying(entry: OutboxEntry): boolean {
+    return this.#unverified.has(entry) && this.#isGranted('read', entry)
+  }
+
+  #isGranted(right: 'read' | 'write', { key }: OutboxEntry): boolean {
+    return this.#parts.tickets?.grants(right, key) ?? true
+  }
+
+  #pause(name: string): void {
+    if (this.#isStopped) return
+    this.#paused.add(name)
+    if (this.#cancel !== undefined || !this.#parts.connectivity.isReaching) return
+    this.#cancel = this.#parts.clock.schedule(this.#pauseMs, () => this.#resume())
+    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMs.longest)
+  }
+
+  #resume(): void {
+    this.#cancel?.()
+    this.#cancel = undefined
+    if (!this.#parts.connectivity.isReaching) return
+    for (const name of this.#paused) this.#backlog.push(name)
+    this.#paused.clear()
+    this.#startRequests()
+  }
+
+  #report(error: unknown): void {
+    const message =
+      'A write of the outbox could not be sent, and is tried again: ' +
+      (error instanceof Error ? error.message : 'unknown')
+    this.#parts.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
+  }
+}
+
+/** First in, first out. An array's `shift` moves all other items. */
+class Queue {
+  #items: string[] = []
+  #first = 0
+
+  push(item: string): void {
+    this.#items.push(item)
+  }
+
+  shift(): string | undefined {
+    const item = this.#items[this.#first]
+    if (item !== undefined && ++this.#first * 2 >= this.#items.length) {
+      this.#items = this.#items.slice(this.#first)
+      this.#first = 0
+    }
+    return item
+  }
+
+  clear(): void {
+    this.#items = []
+    this.#first = 0
+  }
+}

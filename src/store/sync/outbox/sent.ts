@@ -1,0 +1,70 @@
+/** Waits for the writes that are in the outbox now, in whatever version they are sent. */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { untilAborted, within } from '../../engine/runtime/wait.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { Outbox } from './outbox.ts'
+import type { SyncStates } from './sync-state.ts'
+import { checkOfSent } from './unsent-entries.ts'
+
+/** The outbox has news when it is empty. While a user types or an action waits, it is not. */
+const lookEveryMs = 250
+/**
+ * How long a connected device waits for actions that wait for a part of the app's own. The caller
+ * may be that very part, which sends its work after the writes.
+ */
+const ownPartMsMax = 5000
+
+interface SendingPeer {
+  readonly run: Run
+  readonly outbox: Outbox
+  readonly sync: SyncStates
+  readonly stopped: AbortSignal
+  mustRun(): void
+}
+
+/** The writes that a caller does not wait for. */
+export interface NotAwaited {
+  readonly key: Uint8Array | undefined
+  readonly actions: boolean
+}
+
+export async function untilSent(
+  peer: SendingPeer,
+  except: NotAwaited,
+  signal: AbortSignal | undefined
+): Promise<void> {
+  const { outbox } = peer
+  const left = except.key && toMapKey(except.key)
+  const isAwaited = ({ name, isOfInbox }: OutboxEntry): boolean =>
+    name !== left && !(except.actions && isOfInbox)
+  const areSent = checkOfSent(outbox.entries, isAwaited)
+  const areOthersSent = checkOfSent(outbox.entries, isAwaited, entry =>
+    outbox.actions.awaitsOwnPart(entry)
+  )
+  const { clock, connectivity } = peer.run
+  let sinceMs = clock.monotonicMs()
+  let wake = (): void => undefined
+  const unsubscribe = peer.sync.onNews(() => wake())
+  try {
+    for (;;) {
+      if (peer.stopped.aborted) peer.mustRun()
+      if (signal?.aborted === true)
+        throw new StoreError('ERR_ABORTED', 'The signal has ended the wait. The writes go on.', {
+          cause: signal.reason
+        })
+      // After a lost storage, the next run has the writes that are left.
+      if (peer.outbox !== outbox) return await untilSent(peer, except, signal)
+      if (areSent()) return
+      if (!connectivity.isReaching || !areOthersSent()) sinceMs = clock.monotonicMs()
+      if (clock.monotonicMs() - sinceMs >= ownPartMsMax) return
+      await untilAborted([signal, peer.stopped], () =>
+        within(clock, lookEveryMs, done => (wake = done))
+      )
+    }
+  } finally {
+    wake()
+    unsubscribe()
+  }
+}

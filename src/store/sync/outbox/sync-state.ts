@@ -1,0 +1,389 @@
+/**
+ * The live values of `peer.sync()`. They only look: a write travels the same way whether or not
+ * anybody asks.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { documentNamed, documentOf } from '../../../dynamo/core/document-log.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
+import { failedKeysMax } from '../../../dynamo/core/limits.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { isRoomKey, presencePrefix } from '../../../dynamo/core/room-key.ts'
+import type { SyncState } from '../../api/sync.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { hasServers, reachableServers } from '../../engine/driver/servers.ts'
+import type { CheckedScope } from '../../engine/input/call-input.ts'
+import { hintedCopies, whereCopiesAre } from '../local/unsent.ts'
+import { live, type Live } from '../../support/live.ts'
+import { pause, untilAborted } from '../../engine/runtime/wait.ts'
+import type { OutboxEntry } from './entry.ts'
+import type { StoredStage } from './entry-state.ts'
+import type { Outbox } from './outbox.ts'
+import { scopesOf, scopesOfClear, wholePeer, type SyncNews } from './sync-scopes.ts'
+
+/** How often subscribed states are computed. Too many events bear on them to follow each. */
+const checkEveryMs = 250
+/** A longer list of refused writes is compared only that often too. */
+const promptRefusalsMax = 2000
+/**
+ * Finding the states of all scopes takes a walk through the outbox. So the next walk waits this
+ * long for each scope that it has found.
+ */
+const pauseMsPerScope = 0.1
+
+/**
+ * How long a rejected call keeps its scopes at `'refused'`. That is enough for a user to notice.
+ * Its caller has had the error, and may go on to wait until the other writes are on the server.
+ */
+const rejectedMs = 5000
+
+/** One key, or all keys that begin with a prefix. Both are given by {@link toMapKey}. */
+interface Scope {
+  readonly name: string
+  readonly isKey: boolean
+  /** Its name among all scopes (`sync-scopes.ts`). */
+  readonly id: string
+}
+
+/** Why the scopes of a key, or the scopes with these names, are not `'on the server'`. */
+type Reason =
+  | { readonly state: SyncState; readonly key: Uint8Array }
+  | { readonly state: SyncState; readonly scopes: readonly string[] }
+
+/** The key of a call that is under way, also by {@link toMapKey}. */
+interface SavingWrite {
+  readonly key: Uint8Array
+  readonly name: string
+}
+
+/** A peer outlives the loss of its storage, and with it its outbox. */
+interface SyncedPeer {
+  readonly run: Run
+  readonly outbox: Outbox
+}
+
+export class SyncStates {
+  readonly #peer: SyncedPeer
+  /** The keys of the calls under way. */
+  readonly #saving = new InFlightMap<number, Uint8Array>()
+  /**
+   * For each clear under way, what the keys of its lists begin with, and the scopes that are
+   * saving.
+   */
+  readonly #clears = new Map<readonly string[], readonly string[]>()
+  /**
+   * The scopes in which a write has failed and none has begun since, and until when they say so.
+   */
+  readonly #failed = new RecentMap<string, number>(failedKeysMax)
+  readonly #subscribers = new Map<(state: SyncState) => void, Scope>()
+  readonly #listeners = new Set<() => void>()
+  /** The following tabs. */
+  readonly #followers = new Set<(news: SyncNews) => void>()
+  #sentToFollowers: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
+    rest: 'saving',
+    states: new Map()
+  }
+  #nextWalkMs = 0
+  #calls = 0
+  #cancel: (() => void) | undefined
+  #hasNews = false
+  #isStopped = false
+
+  constructor(peer: SyncedPeer) {
+    this.#peer = peer
+  }
+
+  live(asked: CheckedScope): Live<SyncState> {
+    const { key, list } = asked
+    const name = toMapKey(key ?? (list === undefined ? new Uint8Array(0) : listPrefix(list)))
+    const scope = { name, isKey: key !== undefined, id: scopesOf(asked)[0] }
+    const read = (): SyncState => this.#state(scope)
+    const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
+      this.#subscribers.set(set, scope)
+      signal.addEventListener('abort', () => this.#subscribers.delete(set))
+      set(read())
+      this.#schedule()
+    }
+    return live('saving', follow, read)
+  }
+
+  /**
+   * Tells a following tab the states of all scopes, and then each change. Returns a function that
+   * unsubscribes.
+   */
+  follow(tell: (news: SyncNews) => void): () => void {
+    this.#sendChanges()
+    this.#followers.add(tell)
+    tell({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
+    this.#schedule()
+    return () => void this.#followers.delete(tell)
+  }
+
+  /**
+   * Calls `listener` now, and whenever the outbox has news. Returns a function that unsubscribes.
+   */
+  onNews(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    listener()
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /** The names of the keys and lists that calls under way are writing or clearing. */
+  underWay(): readonly string[] {
+    return [...this.#savingWrites().map(({ name }) => name), ...[...this.#clears.keys()].flat()]
+  }
+
+  /** Returns a check that any of the calls that are under way now has not ended. */
+  stillUnderWay(): () => boolean {
+    const [last, clears] = [this.#calls, [...this.#clears.keys()]]
+    return () =>
+      [...this.#saving].some(([call]) => call <= last) ||
+      clears.some(clear => this.#clears.has(clear))
+  }
+
+  /** Resolves when other peers have all writes, or when one of the signals aborts. */
+  async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const unsubscribe = this.onNews(() =>
+      this.#peer.outbox.entries.at.waiting.size === 0 ? resolve() : undefined
+    )
+    await untilAborted(signals, () => promise)
+    unsubscribe()
+  }
+
+  /** The outbox has changed. Listeners hear once of all the changes of one step. */
+  readonly news = (): void => {
+    if (this.#hasNews || this.#subscribers.size + this.#listeners.size + this.#followers.size === 0)
+      return
+    this.#hasNews = true
+    const { run, outbox } = this.#peer
+    const isLong = outbox.entries.at.refused.size > promptRefusalsMax && !this.#isStopped
+    void (isLong ? pause(run.clock, checkEveryMs) : Promise.resolve()).then(() => {
+      this.#hasNews = false
+      for (const listener of this.#listeners) listener()
+      if (this.#saving.size === 0) this.#refresh()
+    })
+  }
+
+  /** A call that writes begins. Returns its number for {@link ended}. */
+  began(key: Uint8Array): number {
+    if (isRoomKey(key)) return 0
+    // A subscriber may begin another write, which takes the next number.
+    const call = ++this.#calls
+    this.#saving.set(call, key)
+    if (this.#failed.size > 0) for (const scope of scopesOf({ key })) this.#failed.take(scope)
+    if (this.#followers.size > 0) this.#sendAtOnce(scopesOf({ key }), 'saving')
+    if (this.#subscribers.size === 0) return call
+    const name = toMapKey(key)
+    for (const [set, scope] of [...this.#subscribers]) if (isIn(scope, name)) set('saving')
+    return call
+  }
+
+  /** Like {@link began}, for the keys of a batch. A following tab gets one message. */
+  beganAll(keys: readonly Uint8Array[]): readonly number[] {
+    const calls = keys.map(key => (this.#saving.set(++this.#calls, key), this.#calls))
+    if (this.#failed.size + this.#followers.size + this.#subscribers.size === 0) return calls
+    const scopes = new Set(keys.flatMap(key => scopesOf({ key })))
+    for (const scope of scopes) this.#failed.take(scope)
+    this.#sendAtOnce([...scopes], 'saving')
+    for (const [set, { id }] of [...this.#subscribers]) if (scopes.has(id)) set('saving')
+    return calls
+  }
+
+  /** Like {@link failed}, for a batch. One that goes on from the outbox has not failed. */
+  failedAll(keys: readonly Uint8Array[], error: unknown): void {
+    if (!isStoreError(error) || error.code === 'ERR_ABORTED') return
+    const { outbox, run } = this.#peer
+    if (error.outcome !== 'none' && outbox.takesBatch) return
+    // The scopes of the lists come last, so that the marks of many keys do not push them out.
+    const scopes = keys.map(key => scopesOf({ key }))
+    const names = new Set([...scopes.map(([own]) => own), ...scopes.flatMap(all => all.slice(1))])
+    this.#noteFailure([...names], run.clock.monotonicMs() + rejectedMs)
+  }
+
+  /**
+   * A clear of these lists begins, and their writes wait for it. Returns the function that says
+   * when it has ended.
+   */
+  clearing(lists: readonly Uint8Array[]): () => void {
+    const prefixes = lists.map(list => toMapKey(listPrefix(list)))
+    const scopes = scopesOfClear(lists)
+    this.#clears.set(prefixes, scopes)
+    for (const scope of scopes) this.#failed.take(scope)
+    this.#sendAtOnce(scopes, 'saving')
+    this.#refresh()
+    return () => void this.#clears.delete(prefixes)
+  }
+
+  ended(call: number): void {
+    this.#saving.delete(call)
+  }
+
+  /**
+   * A call that writes has failed. An error that the application's own function has thrown is its
+   * own affair.
+   */
+  failed(scope: CheckedScope, error: unknown): void {
+    const { key } = scope
+    if (!isStoreError(error) || (key !== undefined && isRoomKey(key))) return
+    // A write that its caller has called off has not failed, and neither has one that goes on from
+    // the outbox.
+    if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
+    const entries = key === undefined ? [] : this.#peer.outbox.entries.ofKey(key)
+    if (error.outcome !== 'none' && entries.some(({ stage }) => stage === 'waiting')) return
+    this.rejected(scope)
+  }
+
+  /**
+   * A call was rejected. The edits of a Yjs document are no calls of the application, which has had
+   * no error for them.
+   */
+  rejected(scope: CheckedScope): void {
+    if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
+    else this.#noteFailure(scopesOf(scope), this.#peer.run.clock.monotonicMs() + rejectedMs)
+  }
+
+  /**
+   * A write has failed, and no call was rejected for it. So the mark stays until the next write.
+   */
+  lost(scope: CheckedScope): void {
+    this.#noteFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
+  }
+
+  #hasFailed(scope: string): boolean {
+    const untilMs = this.#failed.get(scope)
+    return untilMs !== undefined && untilMs > this.#peer.run.clock.monotonicMs()
+  }
+
+  #noteFailure(scopes: readonly string[], untilMs: number): void {
+    for (const each of scopes)
+      this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
+    this.#sendAtOnce(scopes, 'refused')
+    this.news()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancel?.()
+  }
+
+  #schedule(): void {
+    if (this.#isStopped || this.#subscribers.size + this.#followers.size === 0) return
+    this.#cancel ??= this.#peer.run.clock.schedule(checkEveryMs, () => {
+      this.#cancel = undefined
+      this.#schedule()
+      this.#refresh()
+    })
+  }
+
+  #refresh(): void {
+    const saving = this.#savingWrites()
+    for (const [set, scope] of [...this.#subscribers]) set(this.#state(scope, saving))
+    if (this.#followers.size > 0 && this.#peer.run.clock.monotonicMs() >= this.#nextWalkMs)
+      this.#sendChanges()
+  }
+
+  /**
+   * A state that takes back `'on the server'` must reach a tab before the answer to its call does.
+   * Otherwise the user would see an unsent edit marked as safe. The next walk corrects the rest.
+   */
+  #sendAtOnce(scopes: readonly string[], state: SyncState): void {
+    if (this.#followers.size === 0) return
+    const { rest, states } = this.#sentToFollowers
+    const changed = scopes.filter(
+      name => states.get(name) !== state && states.get(name) !== 'saving'
+    )
+    for (const name of changed) states.set(name, state)
+    if (changed.length > 0)
+      for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
+  }
+
+  #sendChanges(): void {
+    const { run } = this.#peer
+    const before = this.#sentToFollowers
+    const rest = whereCopiesAre(run, () => false)
+    const states = new Map<string, SyncState>()
+    const note = (reason: Reason): void => {
+      for (const name of 'key' in reason ? scopesOf(reason) : reason.scopes)
+        if (!states.has(name)) states.set(name, reason.state)
+    }
+    for (const reason of this.#reasons(undefined, this.#savingWrites())) note(reason)
+    if (rest === 'on the server')
+      for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
+        note({ state, key })
+    this.#sentToFollowers = { rest, states }
+    this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope
+    const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(
+      name => states.get(name) !== before.states.get(name)
+    )
+    if (changed.length === 0 && rest === before.rest) return
+    for (const tell of this.#followers)
+      tell({ rest, states: changed.map(name => [name, states.get(name)]) })
+  }
+
+  /** The state of one scope is that of its first reason. Without one, the replica decides. */
+  #state(scope: Scope, saving = this.#savingWrites()): SyncState {
+    const [first] = this.#reasons(scope, saving)
+    const hasCopy = (name: string): boolean => isIn(scope, name) && !name.startsWith(presencePrefix)
+    return first?.state ?? whereCopiesAre(this.#peer.run, hasCopy)
+  }
+
+  /**
+   * The calls and entries that keep `scope` from being on the server, or without a scope those of
+   * all scopes. Of the reasons that concern a scope, the first gives it its state.
+   */
+  *#reasons(scope: Scope | undefined, saving: readonly SavingWrite[]): Generator<Reason> {
+    for (const { key, name } of saving)
+      if (scope === undefined || isIn(scope, name)) yield { state: 'saving', key }
+    for (const [prefixes, scopes] of this.#clears)
+      if (scope === undefined || prefixes.some(prefix => overlapsList(scope, prefix)))
+        yield { state: 'saving', scopes }
+    const failed = scope === undefined ? [...this.#failed.entries()].map(([id]) => id) : [scope.id]
+    for (const id of failed) if (this.#hasFailed(id)) yield { state: 'refused', scopes: [id] }
+    for (const stage of ['refused', 'waiting', 'held'] as const)
+      for (const { key } of this.#entriesAt(stage, scope))
+        yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
+    for (const [{ key }, { names }] of this.#peer.outbox.actions.earlierScopes)
+      if (scope === undefined || names.has(scope.id))
+        yield { state: this.#stateOfUnsent(key), scopes: scope ? [scope.id] : [...names] }
+  }
+
+  /** For a key or a list, one entry is enough. It is found without a walk through the outbox. */
+  #entriesAt(
+    stage: Exclude<StoredStage, 'delivered'>,
+    scope: Scope | undefined
+  ): Iterable<OutboxEntry> {
+    const { entries } = this.#peer.outbox
+    if (scope === undefined || scope.id === wholePeer) return entries.at[stage].entries.values()
+    const own = scope.isKey ? entries.of(scope.name).find(each => each.stage === stage) : undefined
+    const entry = own ?? entries.at[stage].oldestIn(scope.id)
+    return entry === undefined ? [] : [entry]
+  }
+
+  #savingWrites(): readonly SavingWrite[] {
+    return [...this.#saving.values()].map(key => ({ key, name: toMapKey(key) }))
+  }
+
+  #stateOfUnsent(key: Uint8Array): SyncState {
+    const { run } = this.#peer
+    const isOnItsWay =
+      run.connectivity.isReaching && (!hasServers(run) || reachableServers(run, key).length > 0)
+    return isOnItsWay ? 'saved here' : 'waiting for the network'
+  }
+}
+
+/** True if the scope contains the list whose keys begin with `prefix`, or lies within that list. */
+function overlapsList(scope: Scope, prefix: string): boolean {
+  return isIn(scope, prefix) || scope.name.startsWith(prefix)
+}
+
+/**
+ * An edit of a Yjs document is an item of its log, and also counts as a write of the document's
+ * key.
+ */
+function isIn({ name, isKey }: Scope, key: string): boolean {
+  const matches = (each: string | undefined): boolean =>
+    isKey ? each === name : each?.startsWith(name) === true
+  return matches(key) || matches(documentNamed(key))
+}

@@ -1,0 +1,34 @@
+/**
+ * The bytes of writes that the outbox may have under way: about what the link delivers in a second.
+ *
+ * More would only wait in front of a slow link. There they would time out, and be sent again while
+ * the first copies are still waiting.
+ */
+import { outboxBytesInFlightMax } from '../../../dynamo/core/limits.ts'
+
+/** A link of 1 Mbit/s carries this in half a second. */
+const bytesMin = 64 * 1024
+/** A write that took longer shrinks the window, and any other widens it. */
+const promptMs = 1000
+
+export class UploadWindow {
+  #bytesMax = bytesMin
+  #bytes = 0
+
+  get hasRoom(): boolean {
+    return this.#bytes < this.#bytesMax
+  }
+
+  begun(bytes: number): void {
+    this.#bytes += bytes
+  }
+
+  /** A write that has failed counts as slow. */
+  ended(bytes: number, tookMs: number, isDone: boolean): void {
+    // Only a window that was in use has shown what the link can carry.
+    const wasInUse = 2 * this.#bytes >= this.#bytesMax
+    if (!isDone || tookMs > promptMs) this.#bytesMax = Math.max(this.#bytesMax - bytes, bytesMin)
+    else if (wasInUse) this.#bytesMax = Math.min(this.#bytesMax + bytes, outboxBytesInFlightMax)
+    this.#bytes -= bytes
+  }
+}

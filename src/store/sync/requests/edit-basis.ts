@@ -1,0 +1,339 @@
+/**
+ * What an edit is made to.
+ *
+ * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network
+ * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
+ * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
+ *
+ * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one
+ * of those is on the screen already, it *hurries* the edits before it, and they take the view.
+ */
+import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { Counts } from '../../../dynamo/core/containers/counts.ts'
+import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
+import { aborted } from '../../engine/driver/calls.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { mustFit } from '../../support/key-input.ts'
+import { mustBeMet, type CheckedRequestOptions, type TabCall } from '../../engine/input/options.ts'
+import type { LocalView } from '../local/local-view.ts'
+import type { OutboxEntry, Write } from '../outbox/entry.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import { atMost } from '../../engine/runtime/wait.ts'
+import type { Reading, Reads } from './reads.ts'
+
+/**
+ * When an edit waits for the owners.
+ * - `always`: also for a connection that is on its way.
+ * - `drafted`: the same, for an edit that is made already, and is stored as a draft meanwhile.
+ * - `if-known`: for such a connection only if the device knows a write of the key.
+ * - `if-online`: never for such a connection.
+ * - `never`: the edit is made already.
+ */
+export type Patience = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
+
+/**
+ * How long a write that is on the screen may stay off the disk for the owners' answer. On a quick
+ * link that answer comes first.
+ */
+export const unsavedMs = 20
+
+export class EditBasis {
+  readonly #run: Run
+  readonly #reads: Reads
+  readonly #view: LocalView
+  readonly #outbox: Outbox
+  /**
+   * By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it
+   * is.
+   */
+  readonly #hurrying = new Counts<string>()
+  readonly #waits = new Map<string, () => void>()
+  /** Each is told the key that has begun to be hurried. */
+  readonly #onHurry = new Set<(name: string) => void>()
+  readonly #shownDrafts = new Set<OutboxEntry>()
+  #isEnding = false
+
+  constructor(run: Run, reads: Reads, view: LocalView, outbox: Outbox) {
+    this.#run = run
+    this.#reads = reads
+    this.#view = view
+    this.#outbox = outbox
+  }
+
+  read(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+    const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
+    return isDirect
+      ? this.#reads.read(key, request)
+      : this.#readUnlessHurried(key, request, patience)
+  }
+
+  /**
+   * From `afterMs` on, and until the returned function is called, the edits of the key wait for no
+   * owner.
+   */
+  hurry(key: Uint8Array, afterMs: number): () => void {
+    const name = toMapKey(key)
+    let end = this.#run.clock.schedule(afterMs, () => {
+      this.#hurrying.add(name, 1)
+      end = () => this.#hurrying.add(name, -1)
+      this.#waits.get(name)?.()
+      for (const listener of this.#onHurry) listener(name)
+    })
+    return () => {
+      end()
+      end = () => undefined
+    }
+  }
+
+  /**
+   * A batch keeps the turns of all its keys until it has read them all. So a write that hurries one
+   * of them hurries them all, until the returned function is called.
+   */
+  hurriedTogether(keys: readonly Uint8Array[]): () => void {
+    const names = new Set(keys.map(toMapKey))
+    const hurry = (hurried: string): void => {
+      if (!names.has(hurried) || !this.#onHurry.delete(hurry)) return
+      for (const each of names) {
+        this.#hurrying.add(each, 1)
+        this.#waits.get(each)?.()
+      }
+    }
+    this.#onHurry.add(hurry)
+    for (const name of names) if (this.#hurrying.has(name)) hurry(name)
+    return () => {
+      if (!this.#onHurry.delete(hurry)) for (const name of names) this.#hurrying.add(name, -1)
+    }
+  }
+
+  /** The run is about to end, so no edit waits any more. */
+  hurryAll(): void {
+    this.#isEnding = true
+    for (const end of this.#waits.values()) end()
+  }
+
+  /**
+   * True if an edit of the key does not wait for the owners, and is made to the local view. One
+   * with a `requestId` asks them whatever its `until` is, because only they can tell a retry.
+   */
+  isHurried(key: Uint8Array, { until, named }: CheckedRequestOptions): boolean {
+    if (until === 'saved here' && !named.includes('requestId')) return true
+    return this.#isEnding || (this.#hurrying.size > 0 && this.#hurrying.has(toMapKey(key)))
+  }
+
+  /**
+   * Stores a draft of a write if `read` is slow. A put or a delete means the same whatever the
+   * owners have, so a reload need not lose it. `drafted` makes it of what the view has. A failure
+   * to make or store it is left to the real write.
+   *
+   * @throws `ERR_FORBIDDEN`, which the real write would meet only after the wait
+   */
+  async draft(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    read: Promise<Reading>,
+    drafted: (local: Reading) => Promise<Write | undefined>
+  ): Promise<OutboxEntry | undefined> {
+    const write = await this.localIfSlow(key, request, read)
+      .then(local => local && drafted(local))
+      .catch(() => undefined)
+    if (write === undefined) return undefined
+    this.#run.tickets?.mustGrant('write', key)
+    return this.#storeDraft(write, request.call === undefined ? [] : [request.call])
+  }
+
+  /**
+   * Stores a draft of an edit that is on the screen, which `drafted` makes of what the view has. It
+   * takes the place of the draft that it was made to. Returns the function that drops it.
+   */
+  draftShown(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    base: readonly (Uint8Array | undefined)[],
+    drafted: (local: Reading) => Write
+  ): () => void {
+    let draft: OutboxEntry | undefined
+    let isOver = false
+    const drop = (each: OutboxEntry): void => {
+      if (this.#shownDrafts.delete(each)) void this.#outbox.drafts.drop(each)
+    }
+    const isInBase = ({ key: other, value }: OutboxEntry): boolean =>
+      equalBytes(other, key) && base.some(seen => seen && value && equalBytes(seen, value))
+    const store = (local: Reading): void => {
+      if (isOver || this.#run.tickets?.grants('write', key) === false) return
+      draft = this.#storeDraft(drafted(local), [])
+      if (draft === undefined) return
+      for (const earlier of [...this.#shownDrafts].filter(isInBase)) drop(earlier)
+      this.#shownDrafts.add(draft)
+    }
+    // The real write meets the same fault, and reports it.
+    if (this.#outbox.takes(key, request))
+      this.#readView(key, request)
+        .then(store)
+        .catch(() => undefined)
+    return () => {
+      isOver = true
+      if (draft !== undefined) drop(draft)
+    }
+  }
+
+  /** What the view has, if the write goes through the outbox and `read` is slow. */
+  async localIfSlow(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    read: Promise<Reading>
+  ): Promise<Reading | undefined> {
+    const isOver = (): boolean => true
+    const isSlow =
+      this.#outbox.takes(key, request) &&
+      (await atMost(this.#run.clock, unsavedMs, read.then(isOver, isOver))) !== true
+    return isSlow ? this.#readView(key, request) : undefined
+  }
+
+  /**
+   * Enters a write ahead of its `calls`, which then repeat it. If it cannot be entered, those calls
+   * tell why.
+   */
+  enter(write: Write, calls: readonly TabCall[]): void {
+    const isKnown = this.#outbox.entries
+      .ofKey(write.key)
+      .some(({ request, follows }) => [request, ...follows].includes(write.request))
+    const draft =
+      isKnown || this.#run.tickets?.grants('write', write.key) === false
+        ? undefined
+        : this.#storeDraft(write, calls)
+    if (draft !== undefined) this.#outbox.drafts.enter(draft)
+  }
+
+  #storeDraft(write: Write, calls: readonly TabCall[]): OutboxEntry | undefined {
+    try {
+      mustFit(write.value?.length ?? 0)
+      return this.#outbox.drafts.store(write, calls)
+    } catch {
+      return undefined
+    }
+  }
+
+  /**
+   * The call of a draft has ended. If that is because its tab has gone, the draft goes on, as it
+   * would had that tab run the peer.
+   */
+  async endDraft(draft: OutboxEntry, { signal }: CheckedRequestOptions): Promise<void> {
+    if (signal?.reason instanceof CallerGone) this.#outbox.drafts.enter(draft)
+    else await this.#outbox.drafts.drop(draft)
+  }
+
+  async #readUnlessHurried(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    patience: Patience
+  ): Promise<Reading> {
+    this.#run.tickets?.mustGrant('read', key)
+    const name = toMapKey(key)
+    // An update of a key that the view does not know would fail, so it waits on.
+    const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
+    const local = this.isHurried(key, request) ? await this.#readView(key, request) : undefined
+    if (local !== undefined && isGoodEnough(local)) return local
+    return new Promise<Reading>((resolve, reject) => {
+      this.#waits.set(
+        name,
+        () =>
+          void this.#readView(key, request).then(
+            found => isGoodEnough(found) && resolve(found),
+            reject
+          )
+      )
+      this.#readOnDevice(key, request, patience).then(resolve, reject)
+    }).finally(() => this.#waits.delete(name))
+  }
+
+  async #readOnDevice(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    patience: Patience
+  ): Promise<Reading> {
+    const { connectivity } = this.#run
+    const { signal } = request
+    const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
+    if (
+      !isDecided() &&
+      (patience === 'always' ||
+        patience === 'drafted' ||
+        (patience === 'if-known' && (await this.#wasWritten(key))))
+    )
+      await connectivity.when(isDecided, signal)
+    if (signal?.aborted === true) throw aborted(undefined, signal)
+    // An edit that the calling tab has made already is on the screen, so it must reach the disk
+    // whatever the link does.
+    const needsNoRead = patience === 'never' || this.#isFresh(key, request)
+    const answer =
+      connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
+    // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
+    // or their value is late.
+    const hasNoValue = answer?.status === 'overloaded' || answer?.status === 'unfinished'
+    if (answer !== undefined && (!hasNoValue || patience === 'always')) return answer
+    const reading = await this.#readView(key, request)
+    // An owner that is a read quorum by itself can tell that a key is absent, also offline.
+    return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline
+      ? reading
+      : this.#reads.read(key, request)
+  }
+
+  /**
+   * A feed leaves out which requests a value has superseded, and only those tell whether a retry
+   * has counted already.
+   */
+  #isFresh(key: Uint8Array, { named }: CheckedRequestOptions, hasCaughtUp = false): boolean {
+    return (
+      !named.includes('requestId') &&
+      (hasCaughtUp || this.#view.isCurrent(key) || this.#outbox.isBeingEdited(key))
+    )
+  }
+
+  async #wasWritten(key: Uint8Array): Promise<boolean> {
+    return ((await this.#view.find(key))?.record.siblings.length ?? 0) > 0
+  }
+
+  /**
+   * `undefined` if the link turns out to be silent, or the view becomes current. A read would wait
+   * on for a late reply.
+   */
+  async #askOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
+    const { connectivity } = this.#run
+    const readIsNeedless = Promise.withResolvers<undefined>()
+    const unsubscribe = connectivity.onChange(() =>
+      connectivity.isOffline ? readIsNeedless.resolve(undefined) : undefined
+    )
+    const endIfCurrent = (caughtUp?: Uint8Array): void => {
+      if (this.#isFresh(key, request, caughtUp !== undefined && equalBytes(caughtUp, key)))
+        readIsNeedless.resolve(undefined)
+    }
+    this.#view.onCurrent.add(endIfCurrent)
+    try {
+      return await Promise.race([this.#reads.read(key, request), readIsNeedless.promise])
+    } finally {
+      unsubscribe()
+      this.#view.onCurrent.delete(endIfCurrent)
+    }
+  }
+
+  /** What the view has, without the network. */
+  async #readView(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
+    const found = await this.#view.find(key)
+    const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}
+    const [status, n] = [
+      found === undefined ? 'quorum' : 'ok',
+      this.#run.protocol.owners(key).length
+    ] as const
+    return {
+      kind: 'get',
+      status,
+      record,
+      confirmed,
+      from: isCurrent ? 'owners' : 'kept',
+      replied: [],
+      r: Math.min(r, Math.max(n, 1)),
+      n
+    }
+  }
+}

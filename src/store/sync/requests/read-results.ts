@@ -1,0 +1,164 @@
+/** A record as callers see it: its values, their texts, and a context. */
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { writerOf, type ReplicaId } from '../../../dynamo/core/identifiers.ts'
+import {
+  isDeleted,
+  maximalSiblings,
+  seenOf,
+  type Seen,
+  type NewWrite,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import type { Context } from '../../api/keys.ts'
+import type { GetResult, SiblingInfo } from '../../api/requests.ts'
+import type { Reading } from './reads.ts'
+import { textOf } from '../../support/text.ts'
+
+/** Finds the member that has a replica. */
+export interface Writers {
+  ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
+}
+
+/** The siblings that callers see, deletes included. Values are copies. */
+export function siblingInfos(
+  record: WholeRecord,
+  view: Writers,
+  toText = textOf
+): readonly SiblingInfo[] {
+  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
+}
+
+export function siblingInfo(
+  { dot, request, value, wallTime, expiresAtMs }: NewWrite<Uint8Array>,
+  view: Writers,
+  toText: typeof textOf
+): SiblingInfo {
+  const writerReplica = writerOf(request)
+  const bytes = value?.slice()
+  return {
+    value: bytes,
+    text: bytes === undefined ? undefined : toText(bytes),
+    writer: view.ofReplica(writerReplica)?.peerId,
+    writerReplica,
+    wallTimeMs: wallTimeMs(wallTime),
+    hybridTime: wallTime,
+    expiresAt: expiresAtMs,
+    requestId: request,
+    dot: formatDot(dot)
+  }
+}
+
+/**
+ * Seals a context once, when it is asked for: most reads are never written back, and a seal costs
+ * more than the rest of the result.
+ */
+export type SealedContext = () => Uint8Array
+
+const seal = Symbol('seal')
+
+/**
+ * One getter for all results. A getter of its own would keep each result alive until the next full
+ * garbage collection.
+ */
+const contextProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [seal]: SealedContext }): Uint8Array {
+    return this[seal]()
+  }
+}
+
+export function withContext<Result>(
+  result: Result,
+  context: SealedContext
+): Result & { readonly context: Context } {
+  let sealed: Uint8Array | undefined
+  Object.defineProperty(result, seal, { value: () => (sealed ??= context()) })
+  return Object.defineProperty(result, 'context', contextProperty) as Result & {
+    readonly context: Context
+  }
+}
+
+/**
+ * What a caller has seen of a record that was read before the peer ran. The context of a value that
+ * is gone names only its beginning. That tells the peer that a put with it begins a new one
+ * (`beginning.ts`).
+ */
+export function seenEarly(record: WholeRecord): Seen {
+  const { context, writes } = seenOf(record)
+  return {
+    context,
+    writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes
+  }
+}
+
+/** What callers see of a key. */
+export type Shown = Pick<Reading, 'record' | 'from'>
+
+export function getResult(
+  outcome: Shown & Pick<Reading, 'replied' | 'r' | 'n'>,
+  view: Writers,
+  context: SealedContext,
+  toText = textOf
+): GetResult {
+  const { values, texts, siblings, from } = contents(outcome, view, toText)
+  return withContext(
+    { values, texts, siblings, from, replied: outcome.replied, r: outcome.r, n: outcome.n },
+    context
+  )
+}
+
+export function contents(
+  { record, from }: Shown,
+  view: Writers,
+  toText: typeof textOf
+): Pick<GetResult, 'values' | 'texts' | 'siblings' | 'from'> {
+  const siblings = siblingInfos(record, view, toText)
+  const live = siblings.filter(({ value }) => value !== undefined)
+  return {
+    values: live.map(({ value }) => value as Uint8Array),
+    texts: live.map(({ text }) => text),
+    siblings,
+    from
+  }
+}
+
+/**
+ * A larger value becomes text only when the text is asked for. Texts fill the heap, and bytes do
+ * not: a write of 1 MiB that wakes 1,000 feeds at once would otherwise take 1 GiB of the heap.
+ */
+const smallBytesMax = 4096
+
+/** Leaves the text of a large value to {@link withLargeTexts}. */
+export function smallTextOf(value: Uint8Array): string | undefined {
+  return value.length > smallBytesMax ? undefined : textOf(value)
+}
+
+/** Completes a result that was made with {@link smallTextOf}. */
+export function withLargeTexts<Result extends Pick<GetResult, 'siblings' | 'texts'>>(
+  result: Result
+): Result {
+  for (const sibling of result.siblings) {
+    if ((sibling.value?.length ?? 0) <= smallBytesMax) continue
+    Object.defineProperty(sibling, 'text', textProperty)
+    Object.defineProperty(result, 'texts', textsProperty)
+  }
+  return result
+}
+
+const madeTexts = new WeakMap<SiblingInfo, string | undefined>()
+
+const textProperty = {
+  get(this: SiblingInfo): string | undefined {
+    if (!madeTexts.has(this)) madeTexts.set(this, textOf(this.value as Uint8Array))
+    return madeTexts.get(this)
+  }
+}
+
+const textsProperty = {
+  get(this: Pick<GetResult, 'siblings'>): GetResult['texts'] {
+    return this.siblings.filter(({ value }) => value !== undefined).map(({ text }) => text)
+  }
+}

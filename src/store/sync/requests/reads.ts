@@ -1,0 +1,254 @@
+/**
+ * Reads a key from its owners, or from this peer's local copy while they are unreachable.
+ *
+ * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is
+ * unknown, which is an error and never an empty result: an application must not show an empty list
+ * because the network is slow.
+ */
+import {
+  emptyRecord,
+  mergeRecords,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import type { GetOutcome, QuorumOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { aborted, isPatient } from '../../engine/driver/calls.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import type { Answer, LocalView } from '../local/local-view.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
+import { hasValue } from '../local/stored-view.ts'
+
+type ReadParts = Pick<
+  Run,
+  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'
+>
+
+/**
+ * The result of a read, with its source. Any status but `ok` means that the key's state is unknown.
+ */
+export interface Reading extends GetOutcome {
+  readonly from: 'owners' | 'kept'
+  /**
+   * The owners' answer, or the kept copy of an earlier one. `record` is what callers see, with own
+   * writes on top.
+   */
+  readonly confirmed: WholeRecord
+}
+
+/** Hands a cached copy to the owners. Resolves to what is left of it after their graves. */
+export type RestoreCopy = (key: Uint8Array, cached: WholeRecord) => Promise<WholeRecord>
+
+export class Reads {
+  readonly #parts: ReadParts
+  readonly #view: LocalView
+  readonly #restore: RestoreCopy | undefined
+
+  /** A client has no replica, and so no `restore`. */
+  constructor(parts: ReadParts, view: LocalView, restore?: RestoreCopy) {
+    this.#restore = restore
+    this.#view = view
+    this.#parts = parts
+  }
+
+  /** `known` holds confirmed values that the caller has already; they are not transferred again. */
+  async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
+    this.#parts.tickets?.mustGrant('read', key)
+    const isQuorumExplicit = mustBeMet(asked, 'r')
+    const r = isQuorumExplicit ? asked.r : this.quorum(key, asked.r)
+    const request = r === asked.r ? asked : { ...asked, r }
+    if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
+    if (!(await this.canAsk(key, request.r, isQuorumExplicit))) {
+      const unasked = this.#unasked(key, request.r)
+      const local = isQuorumExplicit ? undefined : await this.#fromLocalView(key, unasked)
+      const { protocol, connectivity, options } = this.#parts
+      // A device that knows that it is offline does not keep its user waiting for a connection.
+      const isWaitingPointless =
+        protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
+      if (local !== undefined || isWaitingPointless)
+        return local ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
+    }
+    // Read the hinted copy first: it may be handed off and dropped here during the read, after the
+    // owner has replied without it.
+    const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
+    const outcome = this.judged(key, asked, await this.#ask(key, request, known))
+    const hintedCopy = this.mayLack(key, outcome)
+      ? await this.lastCopy(key, outcome.record, hinted)
+      : hinted
+    const reading = this.answered(
+      key,
+      outcome,
+      { record: outcome.record, hintedCopy, isHere: outcome.isHere },
+      isQuorumExplicit
+    )
+    if (outcome.status === 'ok' || outcome.status === 'too-large' || isQuorumExplicit)
+      return reading
+    // If some values of a large key did not arrive, ignore the partial remote result.
+    return (
+      (await this.#fromLocalView(
+        key,
+        outcome.status === 'unfinished' ? this.#unasked(key, request.r) : outcome
+      )) ?? reading
+    )
+  }
+
+  /**
+   * The copy that this peer has yet to hand to an owner, if any. To be read before the owners are
+   * asked. A peer that is closed leaves it out, because it has yet to learn whether that write was
+   * deleted while it was away.
+   */
+  async hintedCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
+    const { protocol } = this.#parts
+    return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
+  }
+
+  /** True if the owners have answered, and the cache here may still have the last copy of a write. */
+  mayLack(key: Uint8Array, { status }: Pick<GetOutcome, 'status'>): boolean {
+    return (
+      status === 'ok' &&
+      this.#parts.protocol.mayHaveLastCopy(key) &&
+      (this.#view.kept.mayHave(key) || this.#view.watchesOf(key).length > 0)
+    )
+  }
+
+  /**
+   * The cached copy of the key, if it has writes that the owners' answer lacks. The owners that had
+   * those writes may all be gone, so the copy goes to the new owners, as in a read repair.
+   * Otherwise it returns the `hinted` copy.
+   */
+  async lastCopy(
+    key: Uint8Array,
+    answer: WholeRecord,
+    hinted: WholeRecord | undefined
+  ): Promise<WholeRecord | undefined> {
+    const cached = (await this.#view.find(key))?.confirmed
+    if (cached === undefined || hasAll(answer, cached)) return hinted
+    // A cached delete matters only if another member has restored the value that it had deleted.
+    if (!hasValue(cached) && !hasValue(answer)) return hinted
+    return this.#restore?.(key, cached) ?? cached
+  }
+
+  /**
+   * Gives the owners' answer to the local view, and returns what the caller sees. That is no older
+   * than what a watch shows, unless the caller has named an `r`: then it wants the answer of
+   * exactly that quorum.
+   */
+  answered(
+    key: Uint8Array,
+    outcome: GetOutcome,
+    given: Answer,
+    isQuorumExplicit: boolean
+  ): Reading {
+    // The peer may have learned of its absence during the read.
+    const answer =
+      given.hintedCopy !== undefined && this.#parts.protocol.isClosed
+        ? { ...given, hintedCopy: undefined }
+        : given
+    const from = this.sourceOf(key)
+    const confirmed =
+      answer.hintedCopy === undefined
+        ? answer.record
+        : mergeRecords(answer.record, answer.hintedCopy)
+    const withWatched =
+      outcome.status === 'ok' && from === 'owners' ? this.#view.applyAnswer(key, answer) : confirmed
+    return {
+      from,
+      ...outcome,
+      confirmed,
+      record: this.#view.stored.shown(key, isQuorumExplicit ? confirmed : withWatched)
+    }
+  }
+
+  /**
+   * False if no owner can be queried: this peer has met nobody, or has no connection and none is
+   * about to open.
+   */
+  async canAsk(key: Uint8Array, r: number, isQuorumExplicit: boolean): Promise<boolean> {
+    const { connectivity } = this.#parts
+    if (this.#parts.protocol.hasMetNobody) return false
+    if (isQuorumExplicit || this.#isOwnedAlone(key, r)) return true
+    if (!connectivity.isOnline) await connectivity.decided()
+    return !connectivity.isOnItsOwn
+  }
+
+  /** R for a read without an explicit `r`. */
+  quorum(key: Uint8Array, r: number): number {
+    return Math.max(Math.min(r, this.#parts.protocol.countedOwners(key).length), 1)
+  }
+
+  /**
+   * R shrinks where few owners count, and a browser could then be a quorum by itself. Its replica
+   * may have missed writes, so that answer is one of too few owners, unless the caller wants R = 1.
+   */
+  judged<Outcome extends QuorumOutcome | GetOutcome>(
+    key: Uint8Array,
+    { r }: CheckedRequestOptions,
+    outcome: Outcome
+  ): Outcome {
+    const isAlone =
+      r > 1 && outcome.status === 'ok' && this.#parts.protocol.isUnproven(key, outcome.replied)
+    return isAlone ? { ...outcome, status: 'quorum' } : outcome
+  }
+
+  /** The source to report. An owner that is cut off from the other owners may be stale. */
+  sourceOf(key: Uint8Array): Reading['from'] {
+    return !this.#parts.connectivity.isOnline && this.#parts.protocol.countedOwners(key).length > 1
+      ? 'kept'
+      : 'owners'
+  }
+
+  #ask(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    known: WholeRecord | undefined
+  ): Promise<GetOutcome> {
+    const { calls, protocol, metrics, options } = this.#parts
+    const { r, timeoutMs, sloppy, signal } = request
+    metrics.count('get.started')
+    const outcome = calls.run(
+      { kind: 'read', signal, bytes: 0, timeoutMs, isPatient: isPatient(options, request) },
+      (call, failed, leftMs) =>
+        protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
+    )
+    return outcome as Promise<GetOutcome>
+  }
+
+  /**
+   * The local view, with what too few owners have answered in `outcome`; `undefined` if the key is
+   * unknown.
+   */
+  async #fromLocalView(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
+    await this.#view.applyPartialAnswer(key, outcome.record)
+    const found = await this.#view.find(key)
+    if (found === undefined && outcome.record.siblings.length === 0) return undefined
+    this.#parts.metrics.count('get.kept')
+    // Of equal records the first is taken. That of the view may come from a feed, and lack the
+    // superseded writes.
+    const confirmed = mergeRecords(outcome.record, found?.confirmed ?? emptyRecord)
+    return {
+      ...outcome,
+      status: 'ok',
+      from: 'kept',
+      confirmed,
+      record: this.#view.stored.shown(key, confirmed)
+    }
+  }
+
+  /** True when this peer alone meets the read quorum. */
+  #isOwnedAlone(key: Uint8Array, r: number): boolean {
+    const owners = this.#parts.protocol.countedOwners(key)
+    return Math.min(r, owners.length) <= 1 && owners.includes(this.#parts.protocol.peerId)
+  }
+
+  /** The outcome of a read that was sent to no peer. */
+  #unasked(key: Uint8Array, r: number): GetOutcome {
+    const n = this.#parts.protocol.owners(key).length
+    return {
+      kind: 'get',
+      status: 'quorum',
+      record: emptyRecord,
+      replied: [],
+      r: Math.min(r, Math.max(n, 1)),
+      n
+    }
+  }
+}

@@ -1,0 +1,339 @@
+/**
+ * Lets callers' requests in, keeps those of one key in order, and counts them until they end. Their
+ * input has been checked.
+ */
+import { openContext } from '../../../dynamo/core/versions/context-token.ts'
+import { nothingSeen } from '../../../dynamo/core/versions/record.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import type { BatchResult } from '../../api/batch.ts'
+import type { DeleteResult, GetResult, PutResult, RangeResult } from '../../api/requests.ts'
+import {
+  mustBeMet,
+  type CheckedRange,
+  type CheckedRequestOptions,
+  type TabCall
+} from '../../engine/input/options.ts'
+import { Ranges } from './ranges.ts'
+import type { Reads } from './reads.ts'
+import { rangeError } from './results.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import type { SyncStates } from '../outbox/sync-state.ts'
+import { Batches, type BatchCall } from './batch.ts'
+import { EditBasis, unsavedMs } from './edit-basis.ts'
+import { withRetryId } from './retries.ts'
+import { Turns, type Turn, type WaitLimits } from './turns.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { LocalView } from '../local/local-view.ts'
+import {
+  deleteResult,
+  rangeChange,
+  readResult,
+  seenForPut,
+  seenRendered,
+  writeResult
+} from './sealed-results.ts'
+import { plannedAsWrite, Updates, type UpdateCall, type PlannedWrite } from './update.ts'
+import { Writes, type PutOrigin } from './write.ts'
+import { waitOf, type ContextToken } from '../../engine/input/call-input.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
+
+export interface RequestParts {
+  readonly run: Run
+  readonly view: LocalView
+  readonly reads: Reads
+  readonly outbox: Outbox
+  readonly sync: SyncStates
+  /** Called for each write whose call resolves. */
+  readonly wrote: (key: Uint8Array) => void
+  /** Throws while the peer does not run. */
+  readonly mustRun: () => void
+}
+
+export class Requests {
+  readonly #run: Run
+  readonly #outbox: Outbox
+  readonly #sync: SyncStates
+  readonly #mustRun: () => void
+  readonly #turns: Turns
+  readonly #basis: EditBasis
+  readonly #reads: Reads
+  readonly #ranges: Ranges
+  readonly #writes: Writes
+  readonly #updates: Updates
+  readonly #batches: Batches
+  #hasWarnedOfQuorumGap = false
+
+  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestParts) {
+    const parts = {
+      run,
+      view,
+      reads,
+      outbox,
+      wrote,
+      basis: new EditBasis(run, reads, view, outbox)
+    }
+    this.#run = run
+    this.#outbox = outbox
+    this.#sync = sync
+    this.#mustRun = mustRun
+    this.#turns = new Turns(run.clock)
+    this.#basis = parts.basis
+    this.#reads = reads
+    this.#ranges = new Ranges(run, view, reads)
+    this.#writes = new Writes(parts)
+    this.#updates = new Updates(parts, this.#writes)
+    this.#batches = new Batches(parts, this.#writes)
+    this.#warnOfQuorumGap(run.options)
+  }
+
+  async get(key: Uint8Array, request: CheckedRequestOptions): Promise<GetResult> {
+    this.#admit(request)
+    this.#run.calls.began()
+    try {
+      return readResult(this.#run, key, await this.#reads.read(key, request), request)
+    } finally {
+      this.#run.calls.ended()
+    }
+  }
+
+  async range(range: CheckedRange, request: CheckedRequestOptions): Promise<RangeResult> {
+    this.#admit(request)
+    this.#run.calls.began()
+    try {
+      const reading = await this.#ranges.read(range, request)
+      const { status, replied, r, n } = reading
+      if (status !== 'ok') throw rangeError(replied, r, n, mustBeMet(request, 'r'))
+      return { ...rangeChange(this.#run, reading), replied, r, n }
+    } finally {
+      this.#run.calls.ended()
+    }
+  }
+
+  async put(
+    key: Uint8Array,
+    context: ContextToken,
+    value: Uint8Array,
+    request: CheckedRequestOptions
+  ): Promise<PutResult> {
+    const call = this.#sync.began(key)
+    let isAdmitted = false
+    try {
+      this.#admit(request)
+      const seen = seenForPut(
+        this.#run,
+        openContext(this.#run.seal, key, context),
+        request.expiresAtMs
+      )
+      this.#run.calls.began()
+      isAdmitted = true
+      // The writes of a key enter the outbox in the order of their calls.
+      const written =
+        request.call?.isRepeated === true ||
+        (this.#turns.isTaken(key) && this.#outbox.takes(key, request))
+          ? this.#inTurn(
+              key,
+              request,
+              this.#once(
+                key,
+                request,
+                outcome => outcome,
+                turn => this.#writes.put(key, seen, value, request, { entered: turn.end })
+              )
+            )
+          : this.#writes.put(key, seen, value, request)
+      return writeResult(this.#run, key, seen, await written)
+    } catch (error) {
+      this.#sync.failed({ key }, error)
+      throw error
+    } finally {
+      this.#sync.ended(call)
+      if (isAdmitted) this.#run.calls.ended()
+    }
+  }
+
+  delete(
+    key: Uint8Array,
+    context: ContextToken,
+    request: CheckedRequestOptions,
+    found?: PutOrigin['found']
+  ): Promise<DeleteResult> {
+    return this.#editing(key, request, false, () => {
+      const seen = seenRendered(request.rendered) ?? openContext(this.#run.seal, key, context)
+      const remove = (turn?: Turn): Promise<DeleteResult> =>
+        this.#writes.delete(key, seen, context === undefined, request, {
+          found,
+          ...(turn && { entered: turn.end })
+        })
+      const again = (outcome: PutOutcome, existed: boolean): DeleteResult => {
+        const { durable, context } = deleteResult(this.#run, key, seen, outcome)
+        return { existed, durable: durable || !existed, context }
+      }
+      // A forced delete removes what it reads, as an update does.
+      return request.force || request.call?.isRepeated === true || this.#outbox.takes(key, request)
+        ? this.#inTurn(key, request, this.#once(key, request, again, remove))
+        : remove()
+    })
+  }
+
+  update(key: Uint8Array, call: UpdateCall, request: CheckedRequestOptions): Promise<PutResult> {
+    // A user makes two edits in one task, and closes the page. It may not live to see a second
+    // commit. So an edit that a tab has shown shares the commit of the one before it.
+    const entered =
+      call.shown?.requestId !== undefined && call.patience !== 'drafted' && this.#turns.isTaken(key)
+        ? this.#outbox.expectWrite()
+        : undefined
+    const again = (outcome: PutOutcome): PutResult =>
+      writeResult(this.#run, key, nothingSeen, outcome)
+    const once = this.#once(key, request, again, turn =>
+      this.#updates.run(key, call, request, turn)
+    )
+    let dropDraft: (() => void) | undefined
+    const update = (turn: Turn): Promise<PutResult> => {
+      const end = (): void => {
+        dropDraft?.()
+        entered?.()
+        turn.end()
+      }
+      return once({ ...turn, end })
+    }
+    // An update that has yet to run is not on the screen, and one with a draft is on the disk. They
+    // must not cost the one before them the owners' answer.
+    const inTurn = (): Promise<PutResult> => {
+      if (call.patience === 'always') return this.#turns.run(key, waitOf(request), update)
+      if (call.patience !== 'drafted') return this.#inTurn(key, request, update)
+      dropDraft = call.shown && this.#updates.draftShown(key, call.shown, request)
+      return this.#turns
+        .run(key, { ...waitOf(request), timeoutMs: undefined }, update)
+        .finally(dropDraft)
+    }
+    return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
+  }
+
+  async batch(call: BatchCall, request: CheckedRequestOptions): Promise<BatchResult> {
+    const keys = call.keys.map(({ key }) => key)
+    const saving = this.#sync.beganAll(keys)
+    const hurries =
+      request.until === 'saved here'
+        ? keys.filter(key => this.#turns.isTaken(key)).map(key => this.#basis.hurry(key, unsavedMs))
+        : []
+    let isAdmitted = false
+    try {
+      this.#admit(request)
+      this.#run.calls.began()
+      isAdmitted = true
+      return await this.#turns.runAll(keys, waitOf(request), endTurns => {
+        for (const end of hurries.splice(0)) end()
+        return this.#batches.run(call, request, endTurns)
+      })
+    } catch (error) {
+      this.#sync.failedAll(keys, error)
+      throw error
+    } finally {
+      for (const end of hurries) end()
+      for (const each of saving) this.#sync.ended(each)
+      if (isAdmitted) this.#run.calls.ended()
+    }
+  }
+
+  /**
+   * The page of a caller is about to end, so the edits of the key that have been called by now wait
+   * no longer for the owners. `made` is what its `calls` have made of an offer. That is stored at
+   * once, because the page may not live to be asked for it.
+   */
+  hurry(key: Uint8Array, made?: PlannedWrite, calls: readonly TabCall[] = []): Promise<void> {
+    if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false), calls)
+    return this.#inTurnHurryingOthers(
+      key,
+      0,
+      { signal: undefined, timeoutMs: undefined },
+      async () => undefined
+    )
+  }
+
+  hurryAll(): void {
+    this.#basis.hurryAll()
+  }
+
+  /** What a write does in its turn: `make`, unless a tab repeats a call that was taken. */
+  #once<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    again: (outcome: PutOutcome, hasWritten: boolean) => Result,
+    make: (turn: Turn) => Promise<Result>
+  ): (turn: Turn) => Promise<Result> {
+    if (request.call?.isRepeated !== true) return make
+    return async turn => {
+      const taken = await this.#writes.repeated(key, request, turn.end)
+      return taken === undefined ? make(turn) : again(taken.outcome, taken.hasWritten)
+    }
+  }
+
+  /** Counts a call that reads and then writes, and tells the sync state of it. */
+  async #editing<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    wouldWait: boolean,
+    edit: () => Promise<Result>
+  ): Promise<Result> {
+    const call = this.#sync.began(key)
+    let isAdmitted = false
+    try {
+      this.#admit(request, wouldWait)
+      this.#run.calls.began()
+      isAdmitted = true
+      return await edit()
+    } catch (error) {
+      this.#sync.failed({ key }, error)
+      throw withRetryId(error)
+    } finally {
+      this.#sync.ended(call)
+      if (isAdmitted) this.#run.calls.ended()
+    }
+  }
+
+  /** For a write whose value is settled. On a device it belongs on the disk at once. */
+  #inTurn<Result>(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
+    const isBehind = this.#turns.isTaken(key) && this.#outbox.takes(key, request)
+    return isBehind
+      ? this.#inTurnHurryingOthers(key, unsavedMs, waitOf(request), action)
+      : this.#turns.run(key, waitOf(request), action)
+  }
+
+  #inTurnHurryingOthers<Result>(
+    key: Uint8Array,
+    afterMs: number,
+    limits: WaitLimits,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
+    const end = this.#basis.hurry(key, afterMs)
+    const begin = (turn: Turn): Promise<Result> => {
+      end()
+      return action(turn)
+    }
+    return this.#turns.run(key, limits, begin).finally(end)
+  }
+
+  #admit(request: CheckedRequestOptions, wouldWait = false): void {
+    this.#mustRun()
+    this.#warnOfQuorumGap(request)
+    // Updates that wait for a busy key must not keep calls of other keys out.
+    this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#turns)
+  }
+
+  /**
+   * Warns once that read and write quorums do not overlap. That is a valid choice, not an error.
+   */
+  #warnOfQuorumGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
+    const { replicas, logger } = this.#run.options
+    if (this.#hasWarnedOfQuorumGap || r + w > replicas || isFullyReplicated({ replicas })) return
+    this.#hasWarnedOfQuorumGap = true
+    logger.warn(
+      'a read may miss the latest write: r and w together are not more than the number of owners',
+      { r, w, owners: replicas }
+    )
+  }
+}

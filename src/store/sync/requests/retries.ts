@@ -1,0 +1,82 @@
+/**
+ * Recognises the retries that `dynamo/core/request-names.ts` alone cannot, because it takes the key's
+ * record to see them.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import {
+  requestOf,
+  withoutValue,
+  writerOf,
+  type ReplicaId,
+  type RequestId
+} from '../../../dynamo/core/identifiers.ts'
+import { folded, isRetryId, retryIdOf } from '../../../dynamo/core/request-names.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { writeOf, type EarlierWrite } from '../../../dynamo/core/versions/order.ts'
+
+interface Writers {
+  ofReplica(replica: ReplicaId): unknown
+}
+
+/**
+ * True if a peer of commit 817c4ac may have made the first attempt with this id. It stored only the
+ * first 24 digits, which callers had to keep unique. So a write with those digits is the first
+ * attempt, unless the id shows that they are not unique: it ends in a counter, or a peer has chosen
+ * them. Then the write is made, since losing one is worse than making it twice.
+ */
+function mayBeUnfolded(id: RequestId, members: Writers): boolean {
+  const endsInCounter = id.startsWith('00', 24) && !id.endsWith('00000000')
+  return !endsInCounter && !isRetryId(id) && members.ofReplica(writerOf(id)) === undefined
+}
+
+/**
+ * The id to go on with for a delete: that of its first attempt if `record` has it under the first
+ * 24 digits of `id`, or else `id`.
+ */
+export function deleteRequest(record: WholeRecord, id: RequestId, members: Writers): RequestId {
+  const unfolded = requestOf(id, undefined)
+  return (unfolded === id || mayBeUnfolded(id, members)) && writeOf(record, unfolded) !== undefined
+    ? retryIdOf(id)
+    : id
+}
+
+/** What an earlier attempt of an update wrote. Its value may have been another. */
+export function earlierUpdate(
+  record: WholeRecord,
+  id: RequestId,
+  members: Writers
+): EarlierWrite<Uint8Array> | undefined {
+  const known = writeOf(record, id) ?? writeOfAnyValue(record, folded(id))
+  // An id that ends in zeros is the stored id of an empty value as it is, so such a write says
+  // nothing of other ids with these first digits.
+  const mayBeAnotherWrite =
+    !mayBeUnfolded(id, members) || writeOf(record, requestOf(id, undefined)) !== undefined
+  return known ?? (mayBeAnotherWrite ? undefined : writeOfAnyValue(record, id))
+}
+
+/** Like {@link writeOf}, for a request whose value is unknown. */
+function writeOfAnyValue(
+  record: WholeRecord,
+  request: RequestId
+): EarlierWrite<Uint8Array> | undefined {
+  const writes = record.siblings.flatMap(sibling => [sibling, ...sibling.superseded])
+  const found = writes.find(write => withoutValue(write.request) === withoutValue(request))
+  return found === undefined ? undefined : writeOf(record, found.request)
+}
+
+/**
+ * Names the write of a failed update or delete by its retry id. Only a put can show by its value
+ * that an id is a stored one.
+ */
+export function withRetryId(error: unknown): unknown {
+  if (!isStoreError(error) || typeof error.details['requestId'] !== 'string') return error
+  const details = {
+    ...error.details,
+    requestId: retryIdOf(error.details['requestId'] as RequestId)
+  }
+  return new StoreError(error.code, error.message, {
+    outcome: error.outcome,
+    details,
+    cause: error.cause
+  })
+}

@@ -1,0 +1,133 @@
+/**
+ * The results of a running peer. Each has a context that is sealed for its key, so that a caller
+ * cannot forge one or use it for another.
+ */
+import { afterEnd, seenByPut, seenByWriter } from '../../../dynamo/core/versions/beginning.ts'
+import { sealContext } from '../../../dynamo/core/versions/context-seal.ts'
+import type { Seen, WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { seenAfterPut } from '../../../dynamo/core/versions/puts.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import type {
+  GetResult,
+  PutResult,
+  RangeChange,
+  RangeEntry,
+  WatchChange
+} from '../../api/requests.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import { itemOf } from '../local/stored-view.ts'
+import { textOf } from '../../support/text.ts'
+import type { RangeReading } from './ranges.ts'
+import type { Reading } from './reads.ts'
+import { getError, putError, putResult } from './results.ts'
+import {
+  contents,
+  getResult,
+  smallTextOf,
+  withContext,
+  withLargeTexts,
+  type Shown
+} from './read-results.ts'
+import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-context.ts'
+
+type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
+
+/** What a caller has seen who was shown this record just now. */
+export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
+  return seenByWriter(shown, serversMs(run), earlier)
+}
+
+/** What a caller has seen who has these writes from its HTML; `undefined` if there are none. */
+export function seenRendered(writes: Seen['writes'] = []): Seen | undefined {
+  const dots = writes.map(({ dot }) => dot)
+  return writes.length === 0 ? undefined : { context: withDots(emptyContext, dots), writes }
+}
+
+/** What a put with this context and this expiry passes on. */
+export function seenForPut(run: Sealer, seen: Seen, expiresAtMs = 0): Seen {
+  return seenByPut(seen, serversMs(run), expiresAtMs)
+}
+
+function serversMs({ protocol, clock }: Sealer): number {
+  return clock.wallMs() - protocol.clockLeadMs
+}
+
+/** What a read has found, whether or not it met its quorum. */
+export function resultOf(run: Sealer, key: Uint8Array, reading: Reading): GetResult {
+  return withLargeTexts(
+    getResult(
+      reading,
+      run.protocol.members,
+      () => sealContext(run.seal, key, seenIn(run, reading.record)),
+      smallTextOf
+    )
+  )
+}
+
+/** The result of a read that met its quorum. Otherwise throws its error. */
+export function readResult(
+  run: Sealer,
+  key: Uint8Array,
+  reading: Reading,
+  request: CheckedRequestOptions
+): GetResult {
+  const result = resultOf(run, key, reading)
+  if (reading.status !== 'ok') throw getError(reading, result, mustBeMet(request, 'r'))
+  return result
+}
+
+/** The result of an acknowledged write that had `seen` this much. */
+export function writeResult(
+  { seal }: Sealer,
+  key: Uint8Array,
+  seen: Seen,
+  outcome: PutOutcome
+): PutResult {
+  const { dot, stamp, request } = outcome
+  if (dot === undefined) throw putError(outcome)
+  return putResult(outcome, () =>
+    sealContext(seal, key, seenAfterPut(seen, { request, dot }, stamp))
+  )
+}
+
+export function deleteResult(
+  run: Sealer,
+  key: Uint8Array,
+  seen: Seen,
+  outcome: PutOutcome
+): PutResult {
+  return writeResult(run, key, afterEnd(seen, serversMs(run)), outcome)
+}
+
+export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
+  return withLargeTexts(withSmallTexts(run, key, shown))
+}
+
+/** The parts for a result that `withLargeTexts` completes. */
+export function withSmallTexts(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
+  return withContext(
+    { key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) },
+    () => sealContext(run.seal, key, seenIn(run, shown.record))
+  )
+}
+
+export function rangeChange(
+  run: Sealer,
+  { items, next, from, isWhole }: RangeReading
+): RangeChange {
+  const entries = items.map(({ key, record }): RangeEntry => {
+    const { values, texts, siblings, context } = withSmallTexts(run, key, { record, from })
+    const item = itemOf(key).slice()
+    return withLargeTexts({
+      key: key.slice(),
+      item,
+      itemText: textOf(item),
+      values,
+      texts,
+      siblings,
+      context
+    })
+  })
+  return { entries, next, from, isWhole }
+}

@@ -1,0 +1,162 @@
+/**
+ * Serialises the updates of a key in call order, so that each reads what the previous one wrote.
+ * Without that, a peer would conflict with itself whenever its user is quicker than the network.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { aborted } from '../../engine/driver/calls.ts'
+
+/** Limits on the wait for a turn. */
+export interface WaitLimits {
+  readonly signal: AbortSignal | undefined
+  /** `undefined` waits until all earlier updates have ended. */
+  readonly timeoutMs: number | undefined
+}
+
+/** The right to write a key. It ends with the action at the latest. */
+export interface Turn {
+  /** Lets the next action begin. */
+  readonly end: () => void
+  /** Waits for a new turn if this one has ended. True if it had. */
+  takeAgain(): Promise<boolean>
+}
+
+/** Maps each queued update's resolve function to its reject function. */
+type Queue = Map<() => void, (error: StoreError) => void>
+
+export class Turns {
+  readonly #clock: Clock
+  /** Updates that wait for each busy key, in order. */
+  readonly #queues = new Map<string, Queue>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /**
+   * Runs `action` once all earlier actions for the same key have ended their turns.
+   *
+   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action`
+   * was not begun
+   */
+  async run<Result>(
+    key: Uint8Array,
+    limits: WaitLimits,
+    action: (turn: Turn) => Promise<Result>
+  ): Promise<Result> {
+    const mapKey = toMapKey(key)
+    let isHeld = false
+    const turn: Turn = {
+      end: () => {
+        if (isHeld) this.#end(mapKey)
+        isHeld = false
+      },
+      takeAgain: async () => {
+        if (isHeld) return false
+        await this.#take(mapKey, limits)
+        return (isHeld = true)
+      }
+    }
+    const waiting = this.#take(mapKey, limits)
+    if (waiting !== undefined) await waiting
+    isHeld = true
+    try {
+      return await action(turn)
+    } finally {
+      turn.end()
+    }
+  }
+
+  /**
+   * Like {@link run}, with the turns of all these keys. It queues for all of them in one step, so
+   * two such calls never wait for each other. `action` gets the function that ends the turns.
+   */
+  async runAll<Result>(
+    keys: readonly Uint8Array[],
+    limits: WaitLimits,
+    action: (end: () => void) => Promise<Result>
+  ): Promise<Result> {
+    const held = new Set<string>()
+    const waits: Promise<void>[] = []
+    let isOver = false
+    const end = (): void => {
+      isOver = true
+      for (const mapKey of held) this.#end(mapKey)
+      held.clear()
+    }
+    const hold = (mapKey: string): void => (isOver ? this.#end(mapKey) : void held.add(mapKey))
+    for (const mapKey of keys.map(toMapKey)) {
+      const waiting = this.#take(mapKey, limits)
+      if (waiting === undefined) hold(mapKey)
+      else waits.push(waiting.then(() => hold(mapKey)))
+    }
+    try {
+      if (waits.length > 0) await Promise.all(waits)
+      return await action(end)
+    } finally {
+      end()
+    }
+  }
+
+  /** True while an update of the key would have to wait. */
+  isTaken(key: Uint8Array): boolean {
+    return this.#queues.size > 0 && this.#queues.has(toMapKey(key))
+  }
+
+  /** Refuses the first update that waits; false when none does. */
+  refuseOldest(error: StoreError): boolean {
+    for (const queue of this.#queues.values()) {
+      const [refuse] = queue.values()
+      refuse?.(error)
+      if (refuse !== undefined) return true
+    }
+    return false
+  }
+
+  /** Takes the turn of a key at once, or returns the wait for it. */
+  #take(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
+    const queue = this.#queues.get(mapKey)
+    if (queue !== undefined) return this.#turn(queue, limits)
+    this.#queues.set(mapKey, new Map())
+    return undefined
+  }
+
+  async #turn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {
+    if (signal?.aborted === true) throw aborted(undefined, signal)
+    const over = new AbortController()
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const giveUp = (error: StoreError): void => {
+          queue.delete(resolve)
+          reject(error)
+        }
+        queue.set(resolve, giveUp)
+        signal?.addEventListener('abort', () => giveUp(aborted(undefined, signal)), {
+          once: true,
+          signal: over.signal
+        })
+        if (timeoutMs === undefined) return
+        const cancel = this.#clock.schedule(timeoutMs, () => giveUp(tooLate(timeoutMs)))
+        over.signal.addEventListener('abort', cancel, { once: true })
+      })
+    } finally {
+      over.abort()
+    }
+  }
+
+  #end(mapKey: string): void {
+    const queue = this.#queues.get(mapKey)
+    const [next] = queue?.keys() ?? []
+    if (next === undefined) this.#queues.delete(mapKey)
+    else queue?.delete(next)
+    next?.()
+  }
+}
+
+function tooLate(timeoutMs: number): StoreError {
+  const message =
+    `Other updates of this key were still under way after ${timeoutMs} ms (timeoutMs). ` +
+    'Nothing was done; try again.'
+  return new StoreError('ERR_OVERLOADED', message, { details: { timeoutMs } })
+}

@@ -1,0 +1,492 @@
+/**
+ * An update: read the key, let the caller decide on a value, write it, and merge what others wrote
+ * meanwhile.
+ *
+ * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went
+ * away can give the next one the same write again, and its update counts once.
+ */
+import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { folded, retryIdOf, storedRequest } from '../../../dynamo/core/request-names.ts'
+import { indeterminateEditsMax, seenWritesMax } from '../../../dynamo/core/limits.ts'
+import { withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
+import { compareDots } from '../../../dynamo/core/versions/dot.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import {
+  maximalSiblings,
+  nothingSeen,
+  type Seen,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import type { PutResult, SiblingInfo } from '../../api/requests.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
+import type { Outbox } from '../outbox/outbox.ts'
+import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import type { EditBasis, Patience } from './edit-basis.ts'
+import type { Reading, Reads } from './reads.ts'
+import { earlierUpdate } from './retries.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import {
+  deleteResult,
+  readResult,
+  resultOf,
+  seenForPut,
+  seenIn,
+  seenRendered,
+  writeResult
+} from './sealed-results.ts'
+import type { Turn } from './turns.ts'
+import { isRepetition, type WriteParts, type Writes } from './write.ts'
+
+/** Times that `update` reads and merges again while other writers keep adding siblings. */
+const updateRoundsMax = 8
+/** All of an update's write but its value. */
+interface WritePlan extends Provenance {
+  readonly seen: Seen
+  readonly requestId: RequestId
+  readonly expiresAtMs: number
+}
+
+/** What the running peer gives the caller to decide on a value: the siblings and the plan. */
+export interface UpdateRound {
+  readonly siblings: readonly SiblingInfo[]
+  readonly plan: WritePlan
+  /** True if the siblings are from a kept copy. */
+  readonly isKept?: boolean
+  /**
+   * The owners have not answered yet. The write of this round is only stored, in case the page ends
+   * before the real round.
+   */
+  readonly isDraft?: boolean
+  /**
+   * If set, the round is an *offer*, whose answer is ignored: the owners have not answered yet, and
+   * the calling tab keeps the round in case its page ends (`tabs/carried-updates.ts`).
+   *
+   * If several updates wait in that tab, each must see the result of the one before as a sibling.
+   * `standIn` is the template of that sibling. Such a result is not written by itself, so the
+   * sibling has no request id.
+   */
+  readonly standIn?: SiblingInfo | undefined
+}
+
+export interface PlannedWrite extends WritePlan {
+  /** `undefined` deletes. */
+  readonly value: Uint8Array | undefined
+  /**
+   * True if every reader merges the key's siblings, so that a further round would only tidy them
+   * up.
+   */
+  readonly isMergedByReaders?: boolean
+}
+
+/**
+ * An edit as its caller's screen has it. It is written as it is if that tab has gone before it
+ * could be asked.
+ */
+export interface ShownEdit {
+  readonly value: Uint8Array
+  /** The values that it was made to. */
+  readonly base: readonly (Uint8Array | undefined)[]
+  readonly expiresAtMs: number
+  /** The tab link adds it, so that a tab that comes back can repeat the call as a retry. */
+  readonly requestId?: RequestId
+}
+
+/** An update as its caller has asked for it. */
+export interface UpdateCall {
+  /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
+  readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
+  /** With any but `'always'`, a key that is not known yet counts as absent. */
+  readonly patience: Patience
+  /** True if the calling tab wants an offer (`UpdateRound.standIn`) when the owners are slow. */
+  readonly takesOffer: boolean
+  readonly shown: ShownEdit | undefined
+}
+
+export class Updates {
+  readonly #run: Run
+  readonly #reads: Reads
+  readonly #basis: EditBasis
+  readonly #outbox: Outbox
+  readonly #writes: Writes
+  /**
+   * Direct writes that may have been stored. They never entered the outbox, and a retry must still
+   * send the same bytes.
+   */
+  readonly #indeterminateWrites = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
+
+  constructor({ run, reads, basis, outbox }: WriteParts, writes: Writes) {
+    this.#run = run
+    this.#reads = reads
+    this.#basis = basis
+    this.#outbox = outbox
+    this.#writes = writes
+  }
+
+  /**
+   * Runs in the key's turn. On a device, the turn ends as soon as the write is in the outbox, so
+   * typing does not wait for round trips.
+   */
+  async run(
+    key: Uint8Array,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> {
+    const retried = this.#retryInOutbox(key, request, turn)
+    if (retried !== undefined) return retried
+    const isPut = update.patience === 'if-known'
+    // These read first, but they are on the screen already.
+    if (['if-known', 'drafted'].includes(update.patience))
+      this.#run.tickets?.mustGrant('write', key)
+    const read = this.#basis.read(key, request, update.patience)
+    const draft = isPut
+      ? await this.#basis.draft(key, request, read, local =>
+          this.#draftWrite(key, local, update, request)
+        )
+      : undefined
+    // Only the owners can tell whether an update with a request id is a retry. Without an offer,
+    // the update is merely hurried.
+    if (update.takesOffer && request.requestId === undefined)
+      this.#offer(key, read, update, request).catch(() => undefined)
+    let isMergedByReaders = false
+    const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
+      const write = await update.decide(round)
+      isMergedByReaders = write.isMergedByReaders === true
+      return write
+    }
+    let written: PutResult
+    try {
+      const reading = await read
+      const repeated = this.#retryInRecord(key, reading, request, turn)
+      if (repeated !== undefined) return await repeated
+      // The draft may yet be sent: the next leading tab finds it, and a backup has it. So the write
+      // is made on top of the draft, and supersedes it. Otherwise a counter would count both.
+      const basis =
+        draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
+      written = await this.#round(key, basis, { ...update, decide }, request, turn, draft)
+    } catch (error) {
+      if (draft !== undefined && error instanceof CallerGone) this.#outbox.drafts.enter(draft)
+      throw error
+    } finally {
+      if (draft !== undefined) await this.#basis.endDraft(draft, request)
+    }
+    // A further round would only tidy the siblings up. On a device it may be sent hours later. If
+    // another user has deleted the item meanwhile, it would come back although nobody edited it.
+    if (isMergedByReaders && this.#outbox.takes(key, request)) return written
+    for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
+      this.#run.metrics.count('update.conflict')
+      try {
+        const merged = await this.#merge(
+          key,
+          { ...update, shown: undefined },
+          { ...request, requestId: undefined, expiresAtMs: undefined, call: undefined },
+          turn
+        )
+        if (merged === undefined) return written
+        written = merged
+      } catch (error) {
+        // The update's own write was acknowledged. The next reader merges the remaining siblings.
+        if (isStoreError(error)) return written
+        throw error
+      }
+    }
+    return written
+  }
+
+  /**
+   * Keeps an edit that is on the screen on the disk while it waits for its turn and for the owners.
+   * The returned function ends that.
+   */
+  draftShown(key: Uint8Array, shown: ShownEdit, request: CheckedRequestOptions): () => void {
+    return this.#basis.draftShown(key, request, shown.base, ({ record }) => {
+      const requestId = this.#writes.nextRequest()
+      return plannedAsWrite(key, this.#asShown(shown, record, requestId), false)
+    })
+  }
+
+  /** The real write is made afterwards, because it must replace what the owners have. */
+  async #draftWrite(
+    key: Uint8Array,
+    local: Reading,
+    { decide }: UpdateCall,
+    request: CheckedRequestOptions
+  ): Promise<Write> {
+    const { siblings } = resultOf(this.#run, key, local)
+    const write = await decide({
+      siblings,
+      plan: this.#plan(local, siblings, request),
+      isDraft: true
+    })
+    return plannedAsWrite(key, write, request.requestId !== undefined)
+  }
+
+  async #offer(
+    key: Uint8Array,
+    read: Promise<Reading>,
+    { decide }: UpdateCall,
+    request: CheckedRequestOptions
+  ): Promise<void> {
+    const local = mustBeMet(request, 'r')
+      ? undefined
+      : await this.#basis.localIfSlow(key, request, read)
+    if (local?.status !== 'ok') return
+    const { siblings } = resultOf(this.#run, key, local)
+    const plan = this.#plan(local, siblings, request)
+    const planned = this.#outbox.maker.entryOf(
+      plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false)
+    )
+    const [standIn] = resultOf(this.#run, key, {
+      ...local,
+      record: planned.onTopOf(local.record)
+    }).siblings
+    if (standIn !== undefined)
+      await decide({ siblings, plan, isKept: true, standIn: { ...standIn, requestId: '' } })
+  }
+
+  #plan(
+    { record }: Reading,
+    siblings: readonly SiblingInfo[],
+    { requestId, expiresAtMs, rendered }: CheckedRequestOptions
+  ): WritePlan {
+    return {
+      seen: seenIn(this.#run, record, seenRendered(rendered)),
+      requestId: requestId ?? this.#writes.nextRequest(),
+      expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings),
+      base: baseOf(this.#run, siblings)
+    }
+  }
+
+  /** `undefined` if a later write has merged the siblings already. */
+  async #merge(
+    key: Uint8Array,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult | undefined> {
+    const wasPassedOn = await turn.takeAgain()
+    const reading = await this.#reads.read(key, request)
+    return wasPassedOn && maximalSiblings(reading.record).length < 2
+      ? undefined
+      : this.#round(key, reading, update, request, turn)
+  }
+
+  /**
+   * A retry of a write that the outbox has. Running the caller's function again would count it
+   * twice.
+   */
+  #retryInOutbox(
+    key: Uint8Array,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> | undefined {
+    const { requestId } = request
+    if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
+    const name = withoutValue(folded(requestId))
+    const outcome = this.#outbox.retried.retryOfUpdate(
+      key,
+      stored => stored === requestId || withoutValue(stored) === name,
+      request
+    )
+    if (outcome === undefined) return undefined
+    turn.end()
+    return this.#writes
+      .answer(key, outcome, request)
+      .then(written => writeResult(this.#run, key, nothingSeen, written))
+  }
+
+  /**
+   * Handles a retried update that was already applied, perhaps as part of a later value. That value
+   * is rewritten unchanged to reach the quorum.
+   */
+  #retryInRecord(
+    key: Uint8Array,
+    { record, confirmed }: Reading,
+    request: CheckedRequestOptions,
+    turn: Turn
+  ): Promise<PutResult> | undefined {
+    if (request.requestId === undefined) return undefined
+    const { members } = this.#run.protocol
+    // The view may have its record from a feed, which leaves out the superseded writes.
+    const earlier =
+      earlierUpdate(record, request.requestId, members) ??
+      earlierUpdate(confirmed, request.requestId, members)
+    if (earlier?.current === undefined) {
+      const indeterminateWrite = this.#indeterminateWrites.get(nameOf(key, request.requestId))
+      return (
+        indeterminateWrite && this.#write(key, indeterminateWrite, request, request.requestId, turn)
+      )
+    }
+    const { current, dot } = earlier
+    // At a coordinator that lacks this write, it must supersede only what its original writer had
+    // seen.
+    const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
+    const again = {
+      ...request,
+      requestId: retryIdOf(current.request),
+      expiresAtMs: current.expiresAtMs
+    }
+    const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
+    // The caller has not seen a later value: its context covers its own write only.
+    return this.#writes
+      .put(key, seen, current.value, again, { entered: turn.end })
+      .then(written =>
+        writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own })
+      )
+  }
+
+  async #round(
+    key: Uint8Array,
+    reading: Reading,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    turn: Turn,
+    draft?: OutboxEntry
+  ): Promise<PutResult> {
+    const isKeyUnknown =
+      update.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
+    const { siblings } = isKeyUnknown
+      ? resultOf(this.#run, key, reading)
+      : readResult(this.#run, key, reading, request)
+    const { shown } = update
+    const plan = this.#plan(
+      reading,
+      siblings,
+      shown?.requestId === undefined ? request : { ...request, requestId: shown.requestId }
+    )
+    const unsent = this.#outbox.entries.ofKey(key).filter(({ stage }) => stage === 'waiting')
+    let write: PlannedWrite
+    try {
+      write = await update.decide({ siblings, plan, isKept: reading.from !== 'owners' })
+    } catch (error) {
+      // A draft stands for the edit already.
+      if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
+      write = this.#asShown(shown, reading.record, plan.requestId)
+    }
+    // An earlier edit failed while the caller's function ran. The new value contains that edit, so
+    // writing it would save what the user has just been told was not saved.
+    if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
+      throw madeToFailedEdit()
+    // The screen may have had edits that the owners have lost since.
+    if (write.base !== undefined && shown !== undefined) {
+      const expiresAt = keptExpiryMs(siblings) || undefined
+      write = {
+        ...write,
+        base: [...write.base, ...shown.base.map(value => ({ value, expiresAt }))]
+      }
+    }
+    // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
+    return this.#write(
+      key,
+      write,
+      request,
+      write.requestId === plan.requestId ? request.requestId : write.requestId,
+      turn,
+      draft
+    )
+  }
+
+  /**
+   * The write of an edit whose tab was closed before its turn came. Only that tab had the function
+   * that merges. So the values that it had not seen stay beside the edit, and readers merge them.
+   */
+  #asShown(
+    { value, base, expiresAtMs }: ShownEdit,
+    record: WholeRecord,
+    requestId: RequestId
+  ): PlannedWrite {
+    const isSeen = (other: Uint8Array): boolean =>
+      base.some(seen => seen !== undefined && equalBytes(seen, other))
+    const unseen = maximalSiblings(record).filter(
+      sibling => sibling.value !== undefined && !isSeen(sibling.value)
+    )
+    const dots = unseen.map(({ dot }) => dot)
+    const siblings = record.siblings.filter(sibling => !unseen.includes(sibling))
+    return {
+      seen: seenIn(this.#run, { context: withoutDots(record.context, dots), siblings }),
+      requestId,
+      value,
+      expiresAtMs,
+      base: baseOf(
+        this.#run,
+        maximalSiblings(record).map(each => ({ value: each.value, expiresAt: each.expiresAtMs }))
+      ),
+      // The tab that knew has gone.
+      isStep: true
+    }
+  }
+
+  async #write(
+    key: Uint8Array,
+    write: PlannedWrite,
+    request: CheckedRequestOptions,
+    retryId: RequestId | undefined,
+    turn: Turn,
+    draft?: OutboxEntry
+  ): Promise<PutResult> {
+    const { value, requestId, expiresAtMs } = write
+    const options = {
+      ...request,
+      requestId: retryId,
+      expiresAtMs: value === undefined ? 0 : expiresAtMs
+    }
+    const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
+    const isEdit = !this.#basis.isHurried(key, request)
+    const origin = {
+      isEdit,
+      isUpdate: request.requestId !== undefined,
+      firstId: requestId,
+      draft,
+      base: write.base,
+      isStep: write.isStep,
+      entered: turn.end
+    }
+    try {
+      const written = await this.#writes.put(key, seen, value, options, origin)
+      const result = value === undefined ? deleteResult : writeResult
+      return result(this.#run, key, isRepetition(request, written) ? nothingSeen : seen, written)
+    } catch (error) {
+      if (isStoreError(error) && error.outcome !== 'none')
+        this.#indeterminateWrites.set(nameOf(key, requestId), write)
+      throw error
+    }
+  }
+}
+
+/** Only a write that the servers judge may need a rebase. */
+export function baseOf({ tickets }: Run, siblings: Provenance['base']): Provenance['base'] {
+  if (tickets?.isChecked !== true) return undefined
+  return siblings?.map(({ value, expiresAt }) => ({ value, expiresAt }))
+}
+
+export function plannedAsWrite(
+  key: Uint8Array,
+  { seen, value, requestId, expiresAtMs, base, isStep }: PlannedWrite,
+  isUpdate: boolean
+): Write {
+  return {
+    key,
+    seen,
+    value,
+    request: storedRequest(requestId, value),
+    isUpdate,
+    base,
+    isStep,
+    expiresAtMs: value === undefined ? 0 : expiresAtMs
+  }
+}
+
+function nameOf(key: Uint8Array, id: RequestId): string {
+  return folded(id) + toMapKey(key)
+}
+
+export function madeToFailedEdit(): StoreError {
+  return new StoreError(
+    'ERR_CONFLICT',
+    'This edit was made on top of an earlier one, which has just failed. ' +
+      'Nothing was written; try again.'
+  )
+}

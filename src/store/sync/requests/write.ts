@@ -1,0 +1,387 @@
+/**
+ * Puts and deletes. A device's go through its outbox. Those of other peers, and those that name a
+ * `w`, go directly to the owners.
+ */
+import { writeOf, descends } from '../../../dynamo/core/versions/order.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { numberedRequest, storedRequest } from '../../../dynamo/core/request-names.ts'
+import { none } from '../../../dynamo/core/containers/short-list.ts'
+import { nothingSeen, type Seen } from '../../../dynamo/core/versions/record.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import { waits } from '../../../dynamo/protocol/partition/routing.ts'
+import type { DeleteResult, SiblingInfo } from '../../api/requests.ts'
+import { aborted, isPatient, type BeginCall } from '../../engine/driver/calls.ts'
+import { mustFit } from '../../support/key-input.ts'
+import { utf8 } from '../../support/text.ts'
+import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import type { LocalView } from '../local/local-view.ts'
+import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
+import type { Outbox, WriteOrigin } from '../outbox/outbox.ts'
+import type { EditBasis } from './edit-basis.ts'
+import type { Reading, Reads } from './reads.ts'
+import { getError, putError } from './results.ts'
+import { deleteRequest } from './retries.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
+
+export interface WriteParts {
+  readonly run: Run
+  readonly view: LocalView
+  readonly reads: Reads
+  readonly basis: EditBasis
+  readonly outbox: Outbox
+  /** Called for each write whose call resolves. */
+  readonly wrote: (key: Uint8Array) => void
+}
+
+/** How a write came about, if not by a plain put. */
+export interface PutOrigin extends WriteOrigin, Provenance {
+  /** It counts once even if a retry has another value. */
+  readonly isUpdate?: boolean
+  /** The id for a request that has none and is no retry. */
+  readonly firstId?: RequestId
+  /** Called if the write has entered the outbox, so that the next write of its key can begin. */
+  readonly entered?: () => void
+  /** A delete tells it the siblings that it has read. */
+  readonly found?: ((siblings: readonly SiblingInfo[]) => void) | undefined
+}
+
+const plain: PutOrigin = {}
+
+export class Writes {
+  readonly #run: Run
+  readonly #view: LocalView
+  readonly #reads: Reads
+  readonly #basis: EditBasis
+  readonly #outbox: Outbox
+  readonly #wrote: (key: Uint8Array) => void
+  /** Reads under way for callers whose writes were refused, by key. */
+  readonly #readsToMerge = new Map<string, Promise<Reading>>()
+  #count: number
+
+  constructor({ run, view, reads, basis, outbox, wrote }: WriteParts) {
+    this.#run = run
+    this.#view = view
+    this.#reads = reads
+    this.#basis = basis
+    this.#outbox = outbox
+    this.#wrote = wrote
+    this.#count = Number.parseInt(toHex(run.random.bytes(4)), 16)
+  }
+
+  /**
+   * A request id: the writer's storage incarnation and a counter that starts at random in each run.
+   */
+  nextRequest(): RequestId {
+    this.#count = (this.#count + 1) >>> 0
+    return numberedRequest(this.#run.protocol.replicaId, this.#count)
+  }
+
+  /**
+   * Writes a value, or a delete. It resolves when that is acknowledged, or on a device when it is
+   * stored and no owner answers.
+   *
+   * It is not async: under overload most calls are refused, which must be cheap.
+   */
+  put(
+    key: Uint8Array,
+    seen: Seen,
+    value: Uint8Array | undefined,
+    options: CheckedRequestOptions,
+    origin = plain
+  ): Promise<PutOutcome> {
+    const { signal, requestId, expiresAtMs = 0 } = options
+    // The values of collections are made by their formats, and have not been measured yet.
+    mustFit(value?.length ?? 0)
+    // A login has expired while its user types. That text is kept, and listed as refused.
+    const isKeptIfRefused = options.until === 'saved here' && this.#outbox.takes(key, options)
+    if (!isKeptIfRefused) this.#run.tickets?.mustGrant('write', key)
+    const finished = (): Write => {
+      const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
+      const { isUpdate = false, base, isStep = options.isStep } = origin
+      return { key, seen, value, request, isUpdate, expiresAtMs, base, isStep }
+    }
+    if (!this.#outbox.takes(key, options))
+      return this.#direct(key, value?.length ?? 0, finished, options)
+    if (signal?.aborted === true) throw aborted(undefined, signal)
+    const outcome = this.#outbox.put(finished(), options, origin)
+    origin.entered?.()
+    return this.answer(key, outcome, options)
+  }
+
+  /** What the caller learns of the outcome that the outbox gives. */
+  answer(
+    key: Uint8Array,
+    outcome: Promise<PutOutcome>,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    return outcome.then(ended =>
+      ended.status === 'ok'
+        ? this.#succeeded(key, ended, options)
+        : this.#failed(key, ended, options)
+    )
+  }
+
+  /**
+   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs in the
+   * key's turn, and ends that if there is an answer.
+   */
+  async repeated(
+    key: Uint8Array,
+    options: CheckedRequestOptions,
+    endTurn: () => void
+  ): Promise<{ readonly outcome: PutOutcome; readonly hasWritten: boolean } | undefined> {
+    await this.#outbox.taken.load()
+    const mark = options.call && this.#outbox.taken.answering(options.call, key)
+    if (mark === undefined) return undefined
+    const answer = this.#outbox.retried.answerAgain(
+      key,
+      mark.request ?? this.nextRequest(),
+      options
+    )
+    endTurn()
+    const outcome = await answer
+    if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
+    return { outcome, hasWritten: mark.request !== undefined }
+  }
+
+  /** Deletes what the caller has `seen`. */
+  async delete(
+    key: Uint8Array,
+    seen: Seen,
+    hasNoContext: boolean,
+    request: CheckedRequestOptions,
+    origin = plain
+  ): Promise<DeleteResult> {
+    // With a context, the read only tells whether there is anything to delete.
+    const read = this.#basis.read(
+      key,
+      request,
+      request.isMade === true ? 'never' : hasNoContext || request.force ? 'always' : 'if-online'
+    )
+    const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
+      const covered = request.force ? seenIn(this.#run, record, seen) : seen
+      // A retry must not cover what was written since its first attempt, and only the owners'
+      // answer can tell a retry.
+      if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
+      return {
+        key,
+        seen: covered,
+        value: undefined,
+        request: storedRequest(this.nextRequest(), undefined),
+        isUpdate: false,
+        expiresAtMs: 0
+      }
+    })
+    try {
+      const current = await read
+      origin.found?.(resultOf(this.#run, key, current).siblings)
+      return await this.#deleteAfter(current, key, seen, hasNoContext, request, {
+        ...origin,
+        draft
+      })
+    } finally {
+      if (draft !== undefined) await this.#basis.endDraft(draft, request)
+    }
+  }
+
+  async #deleteAfter(
+    current: Reading,
+    key: Uint8Array,
+    seen: Seen,
+    hasNoContext: boolean,
+    request: CheckedRequestOptions,
+    origin: PutOrigin
+  ): Promise<DeleteResult> {
+    const found = resultOf(this.#run, key, current)
+    const { record, confirmed, status, from } = current
+    // The values that the caller read existed. They are gone only if the replies cover its whole
+    // context and have no value.
+    const mayStillExist =
+      seen !== nothingSeen &&
+      (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
+    // A value that is overdue in a kept copy comes back if another user has renewed it.
+    const mayBeRenewed =
+      request.force &&
+      from !== 'owners' &&
+      record.siblings.some(each => each.expiresAtMs !== undefined)
+    const { members } = this.#run.protocol
+    const requestId = request.requestId && deleteRequest(record, request.requestId, members)
+    // The view may have its record from a feed, which leaves out the superseded writes.
+    const isRetry =
+      requestId !== undefined &&
+      [record, confirmed].some(
+        each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
+      )
+    const existed = isRetry || found.values.length > 0 || mayStillExist || mayBeRenewed
+    if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
+    if (!existed) {
+      this.#outbox.taken.succeeded(request.call, key)
+      return { existed: false, durable: true, context: found.context }
+    }
+    if (hasNoContext && !request.force && !isRetry) throw contextRequired()
+    // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
+    // must not delete that newer value.
+    const covered = request.force && !isRetry ? seenIn(this.#run, record, seen) : seen
+    const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
+    const { durable, context } = deleteResult(
+      this.#run,
+      key,
+      isRepetition(request, written) ? seen : covered,
+      written
+    )
+    return { existed: true, durable, context }
+  }
+
+  /** Does no work until the call leaves the queue. */
+  #direct(
+    key: Uint8Array,
+    valueBytes: number,
+    finished: () => Write,
+    options: CheckedRequestOptions
+  ): Promise<PutOutcome> {
+    const { calls, protocol, metrics, connectivity } = this.#run
+    const { timeoutMs, sloppy, signal } = options
+    // A device that is not durable accepts its user's writes even when the other peers are
+    // unreachable.
+    const mayAcceptBelowQuorum = !this.#run.options.durable && !mustBeMet(options, 'w')
+    let entry: OutboxEntry
+    let quorum: number
+    // A direct write stays in the outbox too if only tabs acknowledge it, so it needs room there.
+    if (this.#outbox.entries.at.held.size > 0) this.#outbox.mustHaveRoom(key.length + valueBytes)
+    const begin: BeginCall = (call, failed, leftMs) => {
+      quorum = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
+      const w = mayAcceptBelowQuorum && connectivity.isOnItsOwn ? 1 : quorum
+      entry = this.#outbox.maker.entryOf(finished(), {
+        hasCallersRequestId: options.requestId !== undefined
+      })
+      const { seenToSend: seen, value, request, isUpdate, expiresAtMs } = entry
+      protocol.put(
+        call,
+        {
+          key,
+          seen,
+          value,
+          request,
+          w,
+          sloppy,
+          timeoutMs: leftMs,
+          isUpdate,
+          expiresAtMs,
+          madeAtMs: 0,
+          series: none,
+          author: options.author && utf8(JSON.stringify(options.author))
+        },
+        failed
+      )
+    }
+    const ended = (outcome: PutOutcome): PutOutcome | Promise<PutOutcome> => {
+      const { status, acknowledged, n, request } = outcome
+      if (
+        status !== 'ok' &&
+        !(status === 'quorum' && acknowledged.length > 0 && mayAcceptBelowQuorum)
+      )
+        return this.#failed(key, outcome, options)
+      const isShown = entry.hasCallersRequestId || !this.#view.isLeftToReplica(key)
+      if (isShown && this.#run.platform.inspection?.hides(request) !== true)
+        this.#outbox.acknowledgements.take(entry, outcome, false)
+      const w = Math.min(quorum, Math.max(n, 1))
+      return this.#succeeded(
+        key,
+        status === 'ok' && w === outcome.w ? outcome : { ...outcome, status: 'ok', w },
+        options
+      )
+    }
+    metrics.count('put.started')
+    const subject = {
+      kind: 'write',
+      request: () => entry.request,
+      signal,
+      bytes: key.length + valueBytes,
+      timeoutMs,
+      isPatient: isPatient(this.#run.options, options)
+    } as const
+    return calls.run(subject, begin).then(outcome => ended(outcome as PutOutcome))
+  }
+
+  #succeeded(
+    key: Uint8Array,
+    outcome: PutOutcome,
+    options: CheckedRequestOptions
+  ): PutOutcome | Promise<PutOutcome> {
+    this.#wrote(key)
+    this.#outbox.taken.succeeded(options.call, key, outcome.request)
+    return isRepetition(options, outcome)
+      ? this.#readBack(key, outcome, options).then(() => outcome)
+      : outcome
+  }
+
+  #failed(key: Uint8Array, outcome: PutOutcome, options: CheckedRequestOptions): Promise<never> {
+    this.#run.metrics.count(`put.refused.${outcome.status}`)
+    if (outcome.status !== 'too-many-siblings')
+      throw putError(outcome, {}, this.#run.protocol.isLeaving)
+    return this.#toMerge(key, options).then(details => Promise.reject(putError(outcome, details)))
+  }
+
+  /**
+   * Only the owners know what the first attempt of a retry superseded, and whether its write is
+   * still current.
+   */
+  async #readBack(
+    key: Uint8Array,
+    { acknowledged, n, request }: PutOutcome,
+    options: CheckedRequestOptions
+  ): Promise<void> {
+    const timeoutMs = Math.min(options.timeoutMs, waits.replyMs)
+    // Enough replies to include a peer that has acknowledged.
+    const r = Math.max(options.r, n - acknowledged.length + 1)
+    const found = await this.#reads.read(key, { ...options, r, timeoutMs }).catch(() => undefined)
+    if (found?.status === 'ok' && found.from === 'owners')
+      this.#outbox.retried.readBack(key, request, found.confirmed)
+  }
+
+  /**
+   * Reads the values to merge for a key with too many siblings. Writes that are refused together
+   * share one read.
+   */
+  async #toMerge(
+    key: Uint8Array,
+    options: CheckedRequestOptions
+  ): Promise<Readonly<Record<string, unknown>>> {
+    const name = toMapKey(key)
+    const reading =
+      this.#readsToMerge.get(name) ?? this.#reads.read(key, { ...options, r: 1, signal: undefined })
+    this.#readsToMerge.set(name, reading)
+    try {
+      const { values, context } = resultOf(this.#run, key, await reading)
+      return { values, context }
+    } catch {
+      // Report the refusal, not the failed read.
+      return {}
+    } finally {
+      this.#readsToMerge.delete(name)
+    }
+  }
+}
+
+/**
+ * True if a caller has retried a write under its `requestId`, and the owners knew the write
+ * already. They have written nothing, so their answer has no time, and the values that the retry
+ * has read are not superseded.
+ */
+export function isRepetition(
+  { requestId }: CheckedRequestOptions,
+  { wallTime }: PutOutcome
+): boolean {
+  return requestId !== undefined && wallTime === 0
+}
+
+function contextRequired(): StoreError {
+  return new StoreError(
+    'ERR_CONTEXT_REQUIRED',
+    'delete needs the context of a read, so that it removes what you saw and nothing newer. ' +
+      'Read the key first, or pass { force: true } to delete what this peer can see now.'
+  )
+}

@@ -1,0 +1,140 @@
+/**
+ * One list that must be there offline. It is a watch of the whole list that no screen reads, so it
+ * is fetched, checked and kept current as every live list is.
+ */
+import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { textOf } from '../../support/text.ts'
+import { ChangeFlag } from './change-flag.ts'
+import type { ListWatch } from './list-watch.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+import type { Watches } from './watches.ts'
+import type { ListNews } from './patches.ts'
+
+/** The pause after a refusal. The next ticket may have the grant. */
+const retryMs = 1000
+/** How often in a row a list is fetched again because the disk has lost some of it. */
+const refetchesMax = 2
+
+export interface FetchedListParts {
+  readonly peer: WatchedPeer
+  readonly watches: Watches
+  /** The list, or what the disk has of it, may have changed. */
+  readonly changed: () => void
+}
+
+export class FetchedList {
+  readonly list: Uint8Array
+  readonly #parts: FetchedListParts
+  /** Is set from {@link start} until the list is given up. */
+  #following: AbortController | undefined
+  #watch: ListWatch | undefined
+  #error: StoreError | undefined
+  #refetches = 0
+  /** Where the span mark of the whole list is. */
+  #mark: 'nowhere' | 'being written' | 'on the disk' = 'nowhere'
+
+  constructor(parts: FetchedListParts, list: Uint8Array) {
+    this.#parts = parts
+    this.list = list
+  }
+
+  /** False before {@link start}, and once the list has been given up. */
+  get isFollowed(): boolean {
+    return this.#following !== undefined
+  }
+
+  /** A list on the disk cannot be read without its grant, as under a visitor's ticket. */
+  get isReady(): boolean {
+    const isGranted = this.#parts.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
+    return this.#mark === 'on the disk' && isGranted
+  }
+
+  /** True while the list is whole here, and it is not known yet whether the disk has all of it. */
+  get isBeingWritten(): boolean {
+    return this.#mark === 'being written'
+  }
+
+  get news(): ListNews {
+    const kept = this.#parts.peer.view.kept.items(this.list).size
+    const watched = this.#watch?.followsWholeList === true ? this.#watch.watched : undefined
+    return {
+      list: textOf(this.list),
+      isReady: this.isReady,
+      isCurrent: this.#watch?.isLive === true && watched !== undefined,
+      entries: watched?.visibleCount ?? kept,
+      error: this.#error && { code: this.#error.code, message: this.#error.message }
+    }
+  }
+
+  start(): void {
+    if (this.#following !== undefined) return
+    this.#following = new AbortController()
+    this.#error = undefined
+    this.#refetches = 0
+    void this.#follow(this.#following.signal)
+  }
+
+  /** The list stays safe from eviction: while a peer stops, its last reads still need room. */
+  stop(): void {
+    this.#following?.abort()
+    this.#watch = undefined
+  }
+
+  /** Stops fetching a list that does not fit, and tells the application. */
+  giveUp(why: string): void {
+    const { options, events } = this.#parts.peer.run
+    const message =
+      `The list ${JSON.stringify(textOf(this.list) ?? '')} cannot be kept offline: ${why}. ` +
+      'Keep fewer lists offline, free some space, or raise keptBytesMax and storageBytesMax.'
+    this.stop()
+    this.#following = undefined
+    this.#error = new StoreError('ERR_QUOTA', message)
+    options.logger.warn('a list cannot be kept offline', { message })
+    events.emit('error', { code: 'ERR_QUOTA', message, outcome: 'none' })
+  }
+
+  /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
+  review(): boolean {
+    const { kept } = this.#parts.peer.view
+    if (!this.isFollowed || !kept.isWhole(this.list)) this.#mark = 'nowhere'
+    else if (this.#mark === 'nowhere') void this.#awaitMark()
+    if (this.#watch?.hasLostCopies !== true) return false
+    if (this.#refetches++ < refetchesMax) this.#watch.beginAgain()
+    else this.giveUp('the storage does not take all of its entries')
+    return this.isFollowed
+  }
+
+  async #awaitMark(): Promise<void> {
+    const { peer, changed } = this.#parts
+    this.#mark = 'being written'
+    await peer.view.kept.written()
+    this.#mark = peer.view.kept.isWhole(this.list) ? 'on the disk' : 'nowhere'
+    if (this.isReady) this.#refetches = 0
+    changed()
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { peer, watches, changed } = this.#parts
+    while (!signal.aborted && !peer.isStopped) {
+      try {
+        await watches.holdList(this.list, signal, watch => {
+          this.#watch = watch
+          if (watch.isLive) this.#error = undefined
+          changed()
+        })
+      } catch (error) {
+        if (signal.aborted) return
+        this.#watch = undefined
+        this.#error = isStoreError(error)
+          ? error
+          : new StoreError('ERR_INTERNAL', 'An offline list has failed.', { cause: error })
+        changed()
+        const ended = new ChangeFlag()
+        signal.addEventListener('abort', ended.set)
+        await ended.waitAtMost(peer.run.clock, retryMs)
+        signal.removeEventListener('abort', ended.set)
+      }
+    }
+  }
+}

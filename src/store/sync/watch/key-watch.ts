@@ -1,0 +1,327 @@
+/**
+ * The one watch of a key at a running peer, for all its readers in all tabs.
+ *
+ * It holds a lease at an owner, and reads the key when that owner sends a notice that it has
+ * changed. Without a lease it reads once a second. An item of a list that is followed anyway needs
+ * neither: its watch copies the item from the watch of that list.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
+import { watchName, type Watched } from '../../../dynamo/protocol/requests/watched.ts'
+import type { Source } from '../../api/requests.ts'
+import type { ViewWatch } from '../local/local-view.ts'
+import { keyChange } from '../requests/sealed-results.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import { Mismatches } from './mismatches.ts'
+import { WatchedItems, type WatchedItem } from './watched-items.ts'
+import type { ListWatch } from './list-watch.ts'
+import { ChangeFlag } from './change-flag.ts'
+import type { KeyPatch } from './patches.ts'
+import { including, WatchReads } from './watch-reads.ts'
+import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
+
+/** The pause between two reads: without a lease, with one, and at the least. */
+const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
+
+/** A key that is known to have changed counts as current for this long, while it is read. */
+const staysCurrentMs = 2000
+
+/** One reader of the key. */
+export interface KeyReader {
+  readonly changeFlag: ChangeFlag
+  mark: number
+  /** The latest state, unless the reader has it. */
+  take(): KeyPatch | undefined
+}
+
+export interface KeyWatchParts {
+  readonly peer: WatchedPeer
+  readonly key: Uint8Array
+  /** The watch of the key's list, if there is one. */
+  readonly list: () => ListWatch | undefined
+  /** Ends the watch. */
+  readonly signal: AbortSignal
+  /** Is called with an error that ends it. */
+  readonly failed: (error: unknown) => void
+}
+
+export class KeyWatch implements ViewWatch {
+  readonly #parts: KeyWatchParts
+  readonly #name: string
+  readonly #leaseSubject: Watched
+  readonly #items: WatchedItems
+  readonly #reads: WatchReads
+  readonly #readers = new Set<KeyReader>()
+  /** The key may have changed at its owners. */
+  readonly #notices = new ChangeFlag()
+  #from: Source = 'kept'
+  #isReading = false
+  #isLoaded = false
+  /** The watch of the key's list, while the key is copied from there. */
+  #sourceList: ListWatch | undefined
+  /** Is set while the first read is waited for. */
+  #cancelWait: (() => void) | undefined
+  #endLease: (() => void) | undefined
+
+  constructor(parts: KeyWatchParts) {
+    const { peer, key, signal, failed } = parts
+    this.#parts = parts
+    this.#name = toMapKey(key)
+    this.#leaseSubject = { key, isList: false }
+    this.#reads = new WatchReads(peer, signal)
+    const isCurrent = (): boolean => this.#sourceList === undefined && this.#from === 'owners'
+    const mismatches = new Mismatches({ peer, signal, failed, items: () => this.#items, isCurrent })
+    this.#items = new WatchedItems({
+      peer,
+      dropsAbsentKeys: false,
+      mismatchChanged: mismatches.note,
+      changed: () => this.#wakeReaders()
+    })
+    if (firstWaitOf(peer) > 0)
+      this.#cancelWait = peer.run.clock.schedule(firstWaitOf(peer), () => this.#endWait())
+    signal.addEventListener('abort', () => this.#close())
+    Promise.all([this.#load(), this.#run()]).catch(failed)
+  }
+
+  open(): KeyReader {
+    let sent: { readonly shown: WholeRecord; readonly status: string } | undefined
+    const reader: KeyReader = {
+      changeFlag: new ChangeFlag(),
+      mark: 0,
+      take: () => {
+        const { peer, key } = this.#parts
+        const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
+        const isTooEarly =
+          from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
+        if (sent === undefined && (isTooEarly || !(isKnown || isOffline))) return undefined
+        const shown = this.#item?.shown ?? emptyRecord
+        const status = { isKnown, isEditable: from === 'owners' || isOffline, mark: reader.mark }
+        const before = sent
+        sent = { shown, status: JSON.stringify([from, status]) }
+        if (before?.shown === shown && before.status === sent.status) return undefined
+        return Object.assign(keyChange(peer.run, key, { record: shown, from }), status)
+      }
+    }
+    this.#readers.add(reader)
+    return reader
+  }
+
+  close(reader: KeyReader): void {
+    this.#readers.delete(reader)
+  }
+
+  connectionChanged(): void {
+    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.set()
+    this.#wakeReaders()
+  }
+
+  async reopened(): Promise<void> {
+    this.#notices.set()
+    this.#items.refresh(this.#parts.key)
+  }
+
+  confirmed(): WholeRecord | undefined {
+    return this.#item?.sourceRecord === undefined ? undefined : this.#item.record
+  }
+
+  isCurrent(): boolean {
+    const { protocol, connectivity } = this.#parts.peer.run
+    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isSet
+    return (
+      this.#sourceList === undefined &&
+      isQuiet &&
+      connectivity.isReaching &&
+      protocol.isFollowed(this.#leaseSubject)
+    )
+  }
+
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
+    if (this.#sourceList !== undefined) return undefined
+    const confirmed = this.#items.applyAnswer(key, record, true)
+    this.#setFrom('owners')
+    return confirmed
+  }
+
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
+    this.#items.mergeWrites(key, record)
+  }
+
+  ownWritesChanged(key: Uint8Array): void {
+    if (this.#sourceList !== undefined) this.#copyFrom(this.#sourceList)
+    this.#items.refresh(key)
+    this.#wakeReaders()
+  }
+
+  replicaStored(): void {
+    // The lease reports this too.
+  }
+
+  get #item(): WatchedItem | undefined {
+    return this.#items.all.get(this.#name)
+  }
+
+  get #isKnown(): boolean {
+    return (
+      this.#item !== undefined &&
+      (this.#item.sourceRecord !== undefined || this.#item.shown.siblings.length > 0)
+    )
+  }
+
+  async #load(): Promise<void> {
+    const { peer, key } = this.#parts
+    const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
+    if (stored === undefined) this.#items.refresh(key)
+    else this.#items.load(stored)
+    this.#isLoaded = true
+    this.#wakeReaders()
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#parts
+    while (!signal.aborted) {
+      const isNotified = this.#notices.isSet
+      this.#notices.clear()
+      if (this.#switchToList()) await this.#notices.wait()
+      else await this.#readAndWait(isNotified)
+    }
+  }
+
+  async #readAndWait(isNotified: boolean): Promise<void> {
+    const { peer, signal } = this.#parts
+    const { clock } = peer.run
+    this.#listenForNotices()
+    const { absences } = peer.run.protocol
+    const startMs = clock.monotonicMs()
+    await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#leaseSubject) : undefined)
+    if (signal.aborted) return
+    peer.run.protocol.follow(this.#leaseSubject)
+    // While this peer is cut off, only its own writes change the key, and those reach the watch
+    // without a read.
+    const isDue = (): boolean => {
+      const { protocol } = peer.run
+      if (this.#usableList() !== undefined) return true
+      if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
+      if (
+        absences !== protocol.absences ||
+        this.#from === 'kept' ||
+        !protocol.isFollowed(this.#leaseSubject)
+      )
+        return true
+      return (
+        clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
+      )
+    }
+    do await this.#notices.waitAtMost(clock, readEveryMs.unleased)
+    while (!this.#notices.isSet && !isDue())
+    const earlyMs = startMs + readEveryMs.least - clock.monotonicMs()
+    if (earlyMs > 0 && !signal.aborted) await pause(clock, earlyMs)
+  }
+
+  /** The answer of the owners comes back through the local view, as that of any read does. */
+  async #read(notifier: string | undefined): Promise<void> {
+    const { key, peer } = this.#parts
+    const cancel =
+      notifier === undefined
+        ? undefined
+        : peer.run.clock.schedule(staysCurrentMs, () => this.#setFrom('kept'))
+    this.#isReading = true
+    const found = await this.#reads
+      .key(key, () => this.#item?.record, including(notifier))
+      .finally(cancel)
+    this.#isReading = false
+    if (found?.from === 'kept' || found?.status === 'too-large') {
+      this.#items.load({ key, record: found.confirmed, learnedMs: 0 })
+      this.#items.mergeWrites(key, found.confirmed)
+    }
+    this.#setFrom(found?.from ?? 'kept')
+    this.#endWait()
+  }
+
+  /**
+   * The watch of the key's list, if the key can be copied from it. A list that lacks a write which
+   * this watch has shown is not used yet, or the user would see the value go back.
+   */
+  #usableList(): ListWatch | undefined {
+    const { key } = this.#parts
+    const list = this.#parts.list()
+    if (list === undefined) return undefined
+    if (list === this.#sourceList)
+      return list.followsWholeList || list.isCurrent(key) ? list : undefined
+    return list.isCurrent(key) && hasAll(list.confirmed(key), this.#item?.record ?? emptyRecord)
+      ? list
+      : undefined
+  }
+
+  #switchToList(): boolean {
+    const list = this.#usableList()
+    if (list !== this.#sourceList) this.#sourceList?.itemListeners.delete(this.#name)
+    this.#sourceList = list
+    if (list === undefined) return false
+    list.itemListeners.set(this.#name, () => this.#copyFrom(list))
+    this.#endLease?.()
+    this.#copyFrom(list)
+    return true
+  }
+
+  /**
+   * Runs synchronously when the list changes. The outbox may drop an own write as soon as the feed
+   * has brought it. If the copy came later, this watch would show the old value in between.
+   */
+  #copyFrom(list: ListWatch): void {
+    const { key } = this.#parts
+    if (list !== this.#usableList()) return this.#notices.set()
+    this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
+    this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
+  }
+
+  /**
+   * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
+   */
+  readonly #noticed = (): void => {
+    const { peer, key, failed } = this.#parts
+    try {
+      peer.run.tickets?.mustGrant('read', key)
+      this.#notices.set()
+    } catch (error) {
+      failed(error)
+    }
+  }
+
+  #listenForNotices(): void {
+    const { peer } = this.#parts
+    const name = watchName(this.#leaseSubject)
+    peer.watchers.set(name, new Set([this.#noticed]))
+    this.#endLease = () => {
+      this.#endLease = undefined
+      peer.watchers.delete(name)
+      peer.run.protocol.unfollow(this.#leaseSubject)
+    }
+  }
+
+  #setFrom(from: Source): void {
+    const { peer, key } = this.#parts
+    const hasCaughtUp = from === 'owners' && this.#from === 'kept'
+    this.#from = from
+    this.#wakeReaders()
+    if (hasCaughtUp) for (const listener of peer.view.onCurrent) listener(key)
+  }
+
+  #endWait(): void {
+    this.#cancelWait?.()
+    this.#cancelWait = undefined
+    this.#wakeReaders()
+  }
+
+  #wakeReaders(): void {
+    for (const { changeFlag } of this.#readers) changeFlag.set()
+  }
+
+  #close(): void {
+    this.#items.close()
+    this.#sourceList?.itemListeners.delete(this.#name)
+    this.#endLease?.()
+    this.#endWait()
+    this.#notices.set()
+  }
+}

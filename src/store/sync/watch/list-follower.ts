@@ -1,0 +1,577 @@
+/**
+ * Keeps a watched list up to date with its feed, in one of two ways.
+ *
+ * A list that is wanted whole, or is small, is followed from its cursor. Its items and the cursor
+ * are stored with each page, so a download goes on where it stopped, and after a reload only the
+ * changes travel. The owner's check shows whether the copy here is right.
+ *
+ * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
+ * fill the windows, and changes of other items are passed over. No check covers a part of a list,
+ * so the windows are read again whenever the feed has lost its owner. The exception is a window
+ * that was not full yet, which on a bad link would never be: the feed goes on from its cursor, and
+ * only the rest is read.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { rangeRowsMax } from '../../../dynamo/core/limits.ts'
+import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { decodePosition } from '../../../dynamo/protocol/feed/cursor.ts'
+import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
+import type { FeedPage, ListFeed } from '../feed/feed-page.ts'
+import { followList } from '../feed/list-feed.ts'
+import { boundsOf, isCovered, isIn, pageSpan, spanOf, type Span } from '../local/spans.ts'
+import { intersection, splitAtHole, withSpan } from '../local/span-sets.ts'
+import { hasValue } from '../local/stored-view.ts'
+import { inSlices } from '../../engine/runtime/time-slice.ts'
+import type { Mismatches } from './mismatches.ts'
+import type { WatchedList, MissingSpan } from './watched-list.ts'
+import { ChangeFlag } from './change-flag.ts'
+import type { WindowFeed } from './range-window.ts'
+import { including, WatchReads } from './watch-reads.ts'
+import { isCutOff, type WatchedPeer } from './watched-peer.ts'
+
+/**
+ * A list with up to so many items stays in memory whole once all of it has been read, even if only
+ * windows of it are watched.
+ */
+export const smallListMax = 1024
+/**
+ * How long the checks may differ before the list is read again. It doubles for as long as that does
+ * not help.
+ */
+const checkMs = { first: 3000, longest: 600_000 } as const
+/**
+ * The pause before a failed read is made again, and between two looks at a peer that is cut off.
+ */
+const retryMs = 1000
+/**
+ * How often the outbox is given the owners' records of its keys. It keeps some writes until it has
+ * seen them there, and a quiet list sends no page that would show them.
+ */
+const reportEveryMs = 60_000
+
+export interface FollowerParts {
+  readonly peer: WatchedPeer
+  readonly watched: WatchedList
+  readonly mismatches: Mismatches
+  readonly signal: AbortSignal
+  readonly failed: (error: unknown) => void
+  /** Resolves when the windows have all that the disk can give them. */
+  readonly loaded: () => Promise<void>
+  readonly wantsAll: () => boolean
+  /** What some window lacks beyond the followed spans. */
+  readonly missingSpan: () => MissingSpan | undefined
+  readonly belongsInMemory: (name: string) => boolean
+  /** A page has brought this record. It is unproven if it is from the replica of this browser. */
+  readonly itemReceived: (key: Uint8Array, record: WholeRecord, isUnproven: boolean) => void
+  /** What is current has changed. */
+  readonly changed: () => void
+}
+
+/** One feed, from its start until it is ended. */
+interface FeedSession {
+  readonly ended: AbortController
+  readonly feed: ListFeed
+  /** The owner of the last page; `undefined` until one has answered. */
+  lastAnswer: { readonly owner: PeerId | undefined } | undefined
+  /**
+   * The names of the items here that the running reset has still to list, last first; `undefined`
+   * outside a reset.
+   */
+  unlisted: string[] | undefined
+}
+
+export class ListFollower implements WindowFeed {
+  readonly watched: WatchedList
+  isLive = false
+  followsWholeList = false
+  readonly #parts: FollowerParts
+  readonly #all: Span
+  readonly #changeFlag = new ChangeFlag()
+  #session: FeedSession | undefined
+  #cursor: Uint8Array | undefined
+  /** True while no item of the list has been evicted or damaged. Only then is the cursor stored. */
+  #isDiskIntact: () => boolean
+  /**
+   * During a read that fills a window: the items that it has brought, and those that pages have
+   * brought meanwhile.
+   */
+  #fill:
+    | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
+    | undefined
+  #isFilling = false
+  #isOrphaned = false
+  /** True from the first page of a reset that has several, until the feed has caught up. */
+  #hasPartOfDownload = false
+  /**
+   * The spans that were followed when the feed was lost while a window was being filled. They are
+   * followed again once the next feed has caught up from the cursor.
+   */
+  #interrupted: readonly Span[] = []
+  /**
+   * Followed stretches that must be read again, because owners without a feed have said that
+   * something has changed.
+   */
+  #outdated: readonly Span[] = []
+  #ownersCheck: number | undefined
+  #checkMs: number = checkMs.first
+  #cancelReset: (() => void) | undefined
+  #cancelReport: (() => void) | undefined
+
+  constructor(parts: FollowerParts) {
+    this.#parts = parts
+    this.watched = parts.watched
+    this.#all = spanOf({ list: parts.watched.list })
+    this.#isDiskIntact = this.#guardDisk()
+    parts.signal.addEventListener('abort', () => this.#endSession())
+    this.#run().catch(parts.failed)
+  }
+
+  get isFilling(): boolean {
+    return this.#fill !== undefined
+  }
+
+  get isDownloading(): boolean {
+    return this.isFilling || this.#session?.unlisted !== undefined
+  }
+
+  get downloaded(): readonly Span[] {
+    if (this.followsWholeList) return this.#hasPartOfDownload ? [this.#all] : []
+    if (this.#interrupted.length > 0) return this.#interrupted
+    return this.#parts.missingSpan() === undefined ? [] : this.watched.followed
+  }
+
+  get hasLostCopies(): boolean {
+    return this.followsWholeList && !this.#isDiskIntact()
+  }
+
+  isCurrent(name: string): boolean {
+    return this.isLive && this.#isFollowed(name)
+  }
+
+  /**
+   * Notes that a read has brought this item. True if the read fills a window, so that its record
+   * counts as the source's. If a page has brought the item meanwhile, the page counts instead.
+   */
+  isFilledBy(name: string): boolean {
+    this.#fill?.read.add(name)
+    return this.#fill !== undefined && isIn(this.#fill.span, name) && !this.#fill.paged.has(name)
+  }
+
+  /** The windows or their items have changed. */
+  fillWindows(): void {
+    if (this.followsWholeList || this.#session === undefined) return
+    if (this.#parts.wantsAll()) this.#endSession()
+    else if (!this.#isFilling) this.#fillAll().catch(this.#parts.failed)
+  }
+
+  /** Items outside the windows were dropped from memory. */
+  trimmed(): void {
+    const wasWhole = this.followsWholeList
+    this.followsWholeList = false
+    this.#interrupted = []
+    this.#ownersCheck = undefined
+    this.#compareChecks()
+    if (wasWhole && !this.isLive) this.#endSession()
+    this.#parts.changed()
+  }
+
+  connectionChanged(): void {
+    if (this.#isCutOff()) this.#endSession()
+    else if (this.#session === undefined) this.#changeFlag.set()
+  }
+
+  /** The disk may have lost what it had, so all is read again. What is shown stays meanwhile. */
+  beginAgain(): void {
+    this.#cursor = undefined
+    this.#endSession()
+    this.#isDiskIntact = this.#guardDisk()
+  }
+
+  async #run(): Promise<void> {
+    const { peer, watched, signal, loaded, wantsAll } = this.#parts
+    await peer.view.kept.load()
+    const cursor = peer.view.kept.cursor(watched.list)
+    if (
+      cursor !== undefined &&
+      this.#lastItemOf(cursor) === undefined &&
+      peer.view.kept.items(watched.list).size <= smallListMax
+    )
+      await this.#loadWholeList()
+    while (!signal.aborted) {
+      this.#changeFlag.clear()
+      await loaded()
+      if (!this.followsWholeList && wantsAll()) await this.#loadWholeList()
+      if (!this.#isCutOff()) await this.#follow()
+      else {
+        await this.#changeFlag.waitAtMost(peer.run.clock, retryMs)
+        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#parts.changed)
+      }
+    }
+  }
+
+  async #loadWholeList(): Promise<void> {
+    const { peer, watched, signal, loaded, changed } = this.#parts
+    this.#isDiskIntact = this.#guardDisk()
+    await loaded()
+    if (!isCovered(watched.loaded, this.#all))
+      await watched.load({ span: this.#all, count: Infinity, reverse: false }, signal)
+    // A damaged row has taken the cursor with it by now.
+    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.kept.cursor(watched.list)
+    this.followsWholeList = true
+    this.#interrupted = []
+    changed()
+  }
+
+  async #follow(): Promise<void> {
+    const { peer, watched, signal } = this.#parts
+    if (signal.aborted) return
+    const ended = new AbortController()
+    const isFromNow = !this.followsWholeList && this.#interrupted.length === 0
+    const feed = followList(peer, watched.list, {
+      cursor: isFromNow ? 'now' : this.#cursor,
+      signal: ended.signal
+    })
+    const last = this.followsWholeList ? this.#lastItemOf(this.#cursor) : undefined
+    const unlisted = last && this.#namesAfter(this.#nameOf(last))
+    const session: FeedSession = { ended, feed, lastAnswer: undefined, unlisted }
+    if (isFromNow) this.#isDiskIntact = this.#guardDisk()
+    this.#session = session
+    for await (const page of feed) {
+      const hasLostOwner =
+        session.lastAnswer !== undefined &&
+        (page.owner !== session.lastAnswer.owner || !isFromOwner(page))
+      if (!this.followsWholeList && page.reset) this.#cursor = undefined
+      if (!this.followsWholeList && (page.reset || hasLostOwner)) break
+      // The replica of a browser may lack any item. It adds what it has, and takes nothing away.
+      const isUnproven = this.#isUnproven(page.owner)
+      await this.#apply(session, isUnproven ? { ...page, reset: false, check: undefined } : page)
+    }
+    if (!ended.signal.aborted) this.#endSession()
+  }
+
+  /** Ends the present feed. The next one begins by itself. */
+  #endSession(): void {
+    this.#session?.ended.abort()
+    this.#session = undefined
+    this.#fill = undefined
+    this.#ownersCheck = undefined
+    this.#interrupted = this.followsWholeList || !this.#cursor?.length ? [] : this.downloaded
+    this.watched.followed = []
+    this.#outdated = []
+    this.#compareChecks()
+    this.#setLive(false)
+    this.#changeFlag.set()
+  }
+
+  async #apply(session: FeedSession, page: FeedPage): Promise<void> {
+    const { peer, mismatches, changed } = this.#parts
+    if (page.reset) {
+      session.unlisted = this.#namesAfter('')
+      this.#isDiskIntact = this.#guardDisk()
+    }
+    const isInReset = session.unlisted !== undefined && this.#listsItems(page)
+    const endsReset = isInReset && page.last === undefined
+    const isFromOwnReplica = page.owner === peer.run.protocol.peerId
+    const areInReplica = isFromOwnReplica
+      ? page.items.map(() => true)
+      : await peer.view.areInReplica(page.items)
+    await inSlices(
+      peer.run.clock,
+      this.#applyItems(session, page, areInReplica, endsReset),
+      session.ended.signal
+    )
+    if (isInReset && session === this.#session) await mismatches.readFromQuorum()
+    // A download must not outrun the disk, or its cursor would never get there.
+    if (page.last !== undefined) await peer.view.kept.written()
+    if (session !== this.#session) return
+    const isWhole = this.#bringsWholeList(page, endsReset)
+    this.#followSpans(page, isWhole)
+    if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
+    const agrees = this.#compareChecks()
+    this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
+    if (isInReset || (isWhole && !this.isLive)) changed()
+    this.#setOrphaned(page.isOrphaned === true)
+    this.fillWindows()
+  }
+
+  #setOrphaned(isOrphaned: boolean): void {
+    if (isOrphaned === this.#isOrphaned) return
+    this.#isOrphaned = isOrphaned
+    this.#parts.changed()
+  }
+
+  #followSpans(page: FeedPage, isWhole: boolean): void {
+    if (isWhole) this.watched.follow(this.#all)
+    // While the feed was behind, a read may have ended the complete spans.
+    else if (page.isCurrent && !this.isLive)
+      for (const span of this.watched.followed) this.watched.follow(span)
+    this.#followInterrupted(page)
+  }
+
+  #followInterrupted({ isCurrent, check }: FeedPage): void {
+    if (this.#interrupted.length === 0 || (!isCurrent && check === undefined)) return
+    for (const span of this.#interrupted) this.watched.follow(span)
+    this.#interrupted = []
+    this.#markComplete(this.watched.followed)
+  }
+
+  /**
+   * True if the list is here as it was at one moment, once this page is applied. The end of a reset
+   * is not enough: its first pages may be days old, and lack what was added since.
+   */
+  #bringsWholeList({ isCurrent, check }: FeedPage, endsReset: boolean): boolean {
+    return (
+      this.followsWholeList &&
+      (isCurrent || check !== undefined) &&
+      (this.isLive || endsReset || this.#agrees())
+    )
+  }
+
+  /**
+   * The items of a page and its cursor are stored in one step, and so in one commit. Only after a
+   * large page does the cursor come later.
+   */
+  *#applyItems(
+    session: FeedSession,
+    page: FeedPage,
+    areInReplica: readonly boolean[],
+    endsReset: boolean
+  ): Generator<undefined> {
+    const { peer, watched, belongsInMemory } = this.#parts
+    const { view } = peer
+    // A reset of several pages brings new items in the order of their keys, and not of their age.
+    const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
+    const spans = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
+    const isUnproven = this.#isUnproven(page.owner)
+    const current = isUnproven ? [] : spans
+    for (const [index, { key, record }] of page.items.entries()) {
+      if (index > 0) yield
+      const name = toMapKey(key)
+      if (!this.followsWholeList && !belongsInMemory(name) && !view.overlay.has(key)) continue
+      this.#fill?.paged.add(name)
+      view.noteArrival(key, record, areInReplica[index] === true, current)
+      const confirmed = watched.items.applyAnswer(key, record, true)
+      if (confirmed.siblings.length > 0 || view.kept.has(key))
+        view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
+      this.#parts.itemReceived(key, record, isUnproven)
+      if (page.isCurrent) view.overlay.confirmed(key, record)
+    }
+    if (session.unlisted !== undefined && isFromOwner(page)) {
+      yield* this.#removePassed(page, session.unlisted)
+      if (page.last === undefined) session.unlisted = undefined
+    }
+    if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
+    this.#reach(page, endsReset)
+  }
+
+  /** Stores how far a page has brought the list. */
+  #reach(page: FeedPage, endsReset: boolean): void {
+    this.#cursor = page.cursor
+    this.#ownersCheck = page.check
+    if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
+    if (this.followsWholeList) this.#keepCursor()
+    else if (page.items.length > 0 && !this.#isUnproven(page.owner))
+      this.#markComplete(this.watched.followed)
+  }
+
+  /**
+   * Takes out the names that a page of a reset has got past, and removes the items it lacks. A page
+   * of this browser's replica removes nothing, but the next owner goes on behind it all the same.
+   */
+  #removePassed({ items, last, owner }: FeedPage, unlisted: string[]): Generator<undefined> {
+    const end = last === undefined ? this.#all.before : this.#nameOf(last)
+    const listed = new Set(items.map(({ key }) => toMapKey(key)))
+    const passed = unlisted.splice(unlisted.findLastIndex(name => name > end) + 1)
+    return this.#removeUnlisted(this.#isUnproven(owner) ? [] : passed, name => listed.has(name))
+  }
+
+  /** The owners have listed the span of these items. One that they did not list was deleted. */
+  *#removeUnlisted(
+    names: readonly string[],
+    isListed: (name: string) => boolean
+  ): Generator<undefined> {
+    const { peer, watched } = this.#parts
+    for (const name of names) {
+      const item = watched.items.all.get(name)
+      if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
+        continue
+      peer.view.keep(item.key, watched.items.applyAnswer(item.key, emptyRecord, true), false)
+      yield
+    }
+  }
+
+  #markComplete(spans: readonly Span[]): void {
+    if (this.#parts.peer.run.protocol.isOrphaned(this.watched.list)) return
+    for (const span of spans)
+      if (this.#isDiskIntact()) this.#parts.peer.view.kept.markComplete(this.watched.list, span)
+  }
+
+  #keepCursor(): void {
+    const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
+    this.#parts.peer.view.kept.keepCursor(this.watched.list, cursor)
+  }
+
+  #agrees(): boolean {
+    return (
+      !this.followsWholeList ||
+      this.#ownersCheck === undefined ||
+      this.#ownersCheck === this.watched.items.check
+    )
+  }
+
+  /**
+   * False while the owner's check differs from that of the copy here. If it keeps differing, the
+   * list is read again.
+   */
+  #compareChecks(): boolean {
+    const agrees = this.#agrees()
+    if (agrees) {
+      this.#cancelReset?.()
+      this.#cancelReset = undefined
+      if (this.#ownersCheck !== undefined) this.#checkMs = checkMs.first
+    } else
+      this.#cancelReset ??= this.#parts.peer.run.clock.schedule(this.#checkMs, () => {
+        this.#cancelReset = undefined
+        this.#checkMs = Math.min(2 * this.#checkMs, checkMs.longest)
+        this.#parts.peer.run.metrics.count('watch.check-failed')
+        this.#session?.feed.reset()
+      })
+    return agrees
+  }
+
+  #setLive(isLive: boolean): void {
+    if (isLive === this.isLive) return
+    this.isLive = isLive
+    this.#parts.changed()
+    this.#reportToOutbox()
+  }
+
+  /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
+  #reportToOutbox(): void {
+    const { view, run } = this.#parts.peer
+    this.#cancelReport?.()
+    if (!this.isLive) return
+    this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
+    for (const key of [...view.overlay.keys(this.watched.list)])
+      if (this.#isFollowed(toMapKey(key)))
+        view.overlay.confirmed(
+          key,
+          this.watched.items.all.get(toMapKey(key))?.sourceRecord ?? emptyRecord
+        )
+  }
+
+  async #fillAll(): Promise<void> {
+    const { peer, signal } = this.#parts
+    const reads = new WatchReads(peer, signal)
+    const ended = new ChangeFlag()
+    this.#isFilling = true
+    signal.addEventListener('abort', ended.set)
+    while (this.#session?.lastAnswer !== undefined && !this.followsWholeList) {
+      if (this.#interrupted.length > 0) break
+      const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
+      const next =
+        outdated === undefined
+          ? this.#parts.missingSpan()
+          : { span: outdated, count: Infinity, reverse: false }
+      this.#outdated = others
+      if (next === undefined) break
+      const rest = await this.#fillOnce(this.#session, reads, next)
+      if (outdated !== undefined && rest !== undefined)
+        this.#outdated = withSpan(this.#outdated, rest)
+      this.#parts.changed()
+      if (rest === next.span) await ended.waitAtMost(peer.run.clock, retryMs)
+    }
+    signal.removeEventListener('abort', ended.set)
+    this.#isFilling = false
+  }
+
+  /**
+   * Returns what is left of the span. That is the very same object if the owners have not answered.
+   */
+  async #fillOnce(
+    session: FeedSession,
+    reads: WatchReads,
+    { span, count, reverse }: MissingSpan
+  ): Promise<Span | undefined> {
+    const { peer, watched } = this.#parts
+    const range = {
+      ...boundsOf(watched.list, span),
+      limit: Math.min(count, rangeRowsMax - 1),
+      reverse
+    }
+    const fill = (this.#fill = { span, read: new Set<string>(), paged: new Set<string>() })
+    const isEnough = including(session.lastAnswer?.owner)
+    // If the feed is not live, its owner may be cut off from the others. That owner's reply alone
+    // is then enough, or the user would see nothing.
+    const needsQuorum = this.isLive || this.#isUnproven(session.lastAnswer?.owner)
+    const found = await reads.range(range, needsQuorum ? peer.run.options.r : 1, isEnough)
+    const isRead = found?.from === 'owners' && isEnough(found.replied)
+    const read = pageSpan(range, found?.next)
+    const isListed = (name: string): boolean => fill.read.has(name) || fill.paged.has(name)
+    const names = [...watched.items.all.keys()].filter(name => isIn(read, name))
+    if (isRead)
+      await inSlices(peer.run.clock, this.#removeUnlisted(names, isListed), session.ended.signal)
+    if (fill !== this.#fill) return undefined
+    this.#fill = undefined
+    if (!isRead) return span
+    watched.follow(read)
+    this.#markComplete(watched.followed)
+    if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
+      this.followsWholeList = true
+      this.#keepCursor()
+      this.#compareChecks()
+    }
+    return splitAtHole([read], span, reverse).rest
+  }
+
+  /** The names of the items in memory that follow a name, last first. */
+  #namesAfter(after: string): string[] {
+    return [...this.watched.items.all.keys()]
+      .filter(name => name > after)
+      .sort()
+      .reverse()
+  }
+
+  #nameOf(item: Uint8Array): string {
+    return toMapKey(itemKey(this.watched.list, item))
+  }
+
+  /** The item after which a cursor goes on with a reset. */
+  #lastItemOf(cursor: Uint8Array | undefined): Uint8Array | undefined {
+    return cursor && decodePosition(listPrefix(this.watched.list), cursor).last
+  }
+
+  #guardDisk(): () => boolean {
+    const { view } = this.#parts.peer
+    const isIntact = view.kept.guard(this.watched.list)
+    return () => view === this.#parts.peer.view && isIntact()
+  }
+
+  #isFollowed(name: string): boolean {
+    return this.watched.followed.some(span => isIn(span, name))
+  }
+
+  #isUnproven(owner: PeerId | undefined): boolean {
+    return owner !== undefined && this.#parts.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+  }
+
+  /** True if an item that a reset passes without listing it was deleted. */
+  #listsItems(page: FeedPage): boolean {
+    return isFromOwner(page) && !this.#isUnproven(page.owner)
+  }
+
+  #isCutOff(): boolean {
+    return isCutOff(this.#parts.peer, this.#anyItem())
+  }
+
+  #anyItem(): Uint8Array {
+    return itemKey(this.watched.list, Uint8Array.of(0))
+  }
+}
+
+/** False for a page that only says that no owner answers. */
+function isFromOwner({ owner, isCurrent, items, reset }: FeedPage): boolean {
+  return owner !== undefined || isCurrent || reset || items.length > 0
+}

@@ -1,0 +1,277 @@
+/**
+ * The one watch of a list at a running peer, for all its ranges in all tabs. It has in memory what
+ * their windows need: first from the disk, and then from the owners, whose changes come by the feed
+ * (`list-follower.ts`).
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { CheckedRange } from '../../engine/input/options.ts'
+import type { ViewWatch } from '../local/local-view.ts'
+import { isIn, spanOf, type Span } from '../local/spans.ts'
+import { inSlices } from '../../engine/runtime/time-slice.ts'
+import { Mismatches } from './mismatches.ts'
+import { WatchedList, type MissingSpan } from './watched-list.ts'
+import { ListFollower, smallListMax } from './list-follower.ts'
+import { RangeWindow } from './range-window.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+export class ListWatch implements ViewWatch {
+  readonly watched: WatchedList
+  /** The watches of single keys that copy their item from this list, by the item's name. */
+  readonly itemListeners = new Map<string, () => void>()
+  readonly #peer: WatchedPeer
+  readonly #follower: ListFollower
+  readonly #windows = new Set<RangeWindow>()
+  readonly #signal: AbortSignal
+  readonly #failed: (error: unknown) => void
+  #loading: Promise<void> | undefined
+  #isFillDue = false
+
+  /** It runs until the signal aborts. `failed` is called with an error that ends it. */
+  constructor(
+    peer: WatchedPeer,
+    list: Uint8Array,
+    signal: AbortSignal,
+    failed: (error: unknown) => void
+  ) {
+    this.#peer = peer
+    this.#signal = signal
+    this.#failed = failed
+    const mismatches = new Mismatches({
+      peer,
+      signal,
+      failed,
+      items: () => this.watched.items,
+      isCurrent: name => this.#follower.isCurrent(name)
+    })
+    this.watched = new WatchedList(list, {
+      peer,
+      mismatchChanged: mismatches.note,
+      changed: (name, shown) => this.#changed(name, shown)
+    })
+    this.#follower = new ListFollower({
+      peer,
+      watched: this.watched,
+      mismatches,
+      signal,
+      failed,
+      loaded: () => this.#load(),
+      wantsAll: () => this.#wantsAll(),
+      missingSpan: () => this.#missingSpan('followed'),
+      belongsInMemory: name => this.#belongsInMemory(name),
+      // An app may show an item both in the list and by itself, and the watch of the key may not
+      // copy from this list yet. It gets the record too. If it lagged, an edit that is made to its
+      // value would briefly take the newer write off the list.
+      itemReceived: (key, record, isUnproven) => {
+        for (const watch of peer.view.watchesOf(key))
+          if (watch !== this) watch[isUnproven ? 'mergeWrites' : 'applyAnswer'](key, record)
+      },
+      changed: () => {
+        this.#review()
+        for (const listener of peer.view.onCurrent) listener()
+      }
+    })
+    signal.addEventListener('abort', () => {
+      this.watched.items.close()
+      this.#review()
+    })
+  }
+
+  /** True while items of the whole list are followed, or will be again once an owner answers. */
+  get followsWholeList(): boolean {
+    return this.#follower.followsWholeList
+  }
+
+  get currentSpans(): readonly Span[] {
+    return this.#follower.isLive ? this.watched.followed : []
+  }
+
+  /** True while the feed has caught up. */
+  get isLive(): boolean {
+    return this.#follower.isLive
+  }
+
+  /** True if the disk lacks an item that the feed has brought. */
+  get hasLostCopies(): boolean {
+    return this.#follower.hasLostCopies
+  }
+
+  /** Reads the whole list again, for the sake of the disk. */
+  beginAgain(): void {
+    this.#follower.beginAgain()
+  }
+
+  open(range: CheckedRange): RangeWindow {
+    const window = new RangeWindow(this.#peer, this.#follower, range)
+    this.#windows.add(window)
+    window.review()
+    this.fillWindows()
+    return window
+  }
+
+  close(window: RangeWindow): void {
+    window.close()
+    this.#windows.delete(window)
+    this.fillWindows()
+  }
+
+  /** Soon loads what the windows lack, and drops what they no longer need. */
+  fillWindows(): void {
+    if (this.#isFillDue) return
+    this.#isFillDue = true
+    void Promise.resolve().then(() => {
+      this.#isFillDue = false
+      if (this.#signal.aborted) return
+      this.#trim()
+      void this.#load()
+      this.#follower.fillWindows()
+    })
+  }
+
+  /** The peer has gone online or offline. */
+  connectionChanged(): void {
+    this.#follower.connectionChanged()
+    this.#review()
+  }
+
+  /** The peer runs on a storage that was lost and opened again. */
+  async reopened(): Promise<void> {
+    this.#follower.beginAgain()
+    await inSlices(this.#peer.run.clock, this.#refreshAll(), this.#signal)
+  }
+
+  confirmed(key: Uint8Array): WholeRecord | undefined {
+    const name = toMapKey(key)
+    const item = this.watched.items.all.get(name)
+    return item?.sourceRecord !== undefined || this.#follower.isCurrent(name)
+      ? (item?.record ?? emptyRecord)
+      : undefined
+  }
+
+  isCurrent(key: Uint8Array): boolean {
+    return this.#follower.isCurrent(toMapKey(key))
+  }
+
+  noteArrival(name: string, current: readonly Span[]): void {
+    this.watched.noteArrival(name, current)
+  }
+
+  applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
+    const name = toMapKey(key)
+    return this.#belongsInMemory(name)
+      ? this.watched.items.applyAnswer(key, record, this.#follower.isFilledBy(name))
+      : undefined
+  }
+
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
+    if (this.#belongsInMemory(toMapKey(key))) this.watched.items.mergeWrites(key, record)
+  }
+
+  ownWritesChanged(key: Uint8Array): void {
+    if (this.#belongsInMemory(toMapKey(key))) this.watched.items.refresh(key)
+  }
+
+  /** Without a feed, the replica is the only source of other writers' changes. */
+  replicaStored(key: Uint8Array): void {
+    if (this.#follower.isLive || !this.#belongsInMemory(toMapKey(key))) return
+    const { view } = this.#peer
+    // The watch of the item's key gets the record too, as with `itemReceived` above.
+    const add = (record: WholeRecord | undefined): void => {
+      if (record !== undefined)
+        for (const watch of view.watchesOf(key)) watch.mergeWrites(key, record)
+    }
+    view.stored.replica(key).then(add).catch(this.#failed)
+  }
+
+  *#refreshAll(): Generator<undefined> {
+    for (const key of this.#peer.view.overlay.keys(this.watched.list)) this.ownWritesChanged(key)
+    for (const { key } of this.watched.items.all.values()) {
+      this.watched.items.refresh(key)
+      yield
+    }
+  }
+
+  /**
+   * True if changes of this item are applied in memory. While a span is being read, it is not known
+   * yet where it ends, so that holds for every item.
+   */
+  #belongsInMemory(name: string): boolean {
+    const { items, loaded } = this.watched
+    return (
+      this.#loading !== undefined ||
+      this.#follower.isDownloading ||
+      items.all.has(name) ||
+      loaded.some(span => isIn(span, name))
+    )
+  }
+
+  #changed(name: string, shown: WholeRecord): void {
+    for (const window of this.#windows) window.changed(name, shown)
+    this.itemListeners.get(name)?.()
+    this.fillWindows()
+  }
+
+  #review(): void {
+    for (const window of this.#windows) window.review()
+    for (const listener of this.itemListeners.values()) listener()
+  }
+
+  #wantsAll(): boolean {
+    const all = spanOf({ list: this.watched.list })
+    return [...this.#windows].some(
+      ({ limit, span }) =>
+        limit === Infinity && span.from === all.from && span.before === all.before
+    )
+  }
+
+  #missingSpan(spans: 'loaded' | 'followed'): MissingSpan | undefined {
+    for (const window of this.#windows) {
+      const missing = window.missingSpan(this.watched[spans])
+      if (missing !== undefined) return missing
+    }
+    return undefined
+  }
+
+  /** Resolves when the windows have all that the disk can give them. */
+  #load(): Promise<void> {
+    if (this.#loading === undefined && this.#missingSpan('loaded') === undefined)
+      return Promise.resolve()
+    return (this.#loading ??= this.#loadAll().catch(this.#failed))
+  }
+
+  async #loadAll(): Promise<void> {
+    for (
+      let missing = this.#missingSpan('loaded');
+      missing !== undefined && !this.#signal.aborted;
+      missing = this.#missingSpan('loaded')
+    ) {
+      await this.watched.load(missing, this.#signal)
+      this.#review()
+    }
+    this.#loading = undefined
+  }
+
+  /**
+   * Drops the items that no window needs. In a chat, each new message pushes an old one out of the
+   * window. They are dropped in batches, so that each costs little.
+   */
+  #trim(): void {
+    const { visibleCount } = this.watched
+    if (
+      visibleCount <= smallListMax ||
+      this.#loading !== undefined ||
+      this.#follower.isFilling ||
+      this.#wantsAll()
+    )
+      return
+    const needed = [...this.#windows].map(window => window.needed)
+    if (
+      visibleCount <=
+      smallListMax + 2 * needed.reduce((count, span) => count + this.watched.countIn(span), 0)
+    )
+      return
+    for (const window of this.#windows) window.dropBeyondLimit()
+    this.watched.dropOutside(needed)
+    this.#follower.trimmed()
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Resolves *mismatches*: keys whose confirmed state in a watch differs from the record that the
+ * watch's source sent last (`watched-items.ts`).
+ *
+ * Most mismatches end by themselves. Say that one owner acknowledges a write, while the watch
+ * follows another: that one sends the write a moment later. If a mismatch lasts, the owners are
+ * asked. A quorum shows a delete that the source did not mention. And if all owners answer without
+ * the write, it was lost, and must leave the screen.
+ */
+import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
+import { compareRecords } from '../../../dynamo/core/versions/order.ts'
+import type { WatchedItems } from './watched-items.ts'
+import { WatchReads } from './watch-reads.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/**
+ * The wait before the owners are asked, which doubles while one of them is away. A write that is on
+ * its way arrives within the first.
+ */
+const waitMs = { first: 5000, longest: 60_000 } as const
+const readsAtOnce = 32
+
+export interface MismatchesParts {
+  readonly peer: WatchedPeer
+  readonly items: () => WatchedItems
+  /** False while the source has not caught up, so that its next page may still end the mismatch. */
+  readonly isCurrent: (name: string) => boolean
+  readonly failed: (error: unknown) => void
+  /** Ends all waits and reads. */
+  readonly signal: AbortSignal
+}
+
+export class Mismatches {
+  readonly #parts: MismatchesParts
+  readonly #reads: WatchReads
+  readonly #mismatches = new Map<string, { readonly sinceMs: number; readAtMs: number }>()
+  /** Is set from when a round is scheduled until it has ended. */
+  #cancel: (() => void) | undefined
+
+  constructor(parts: MismatchesParts) {
+    this.#parts = parts
+    this.#reads = new WatchReads(parts.peer, parts.signal)
+    parts.signal.addEventListener('abort', () => this.#cancel?.())
+  }
+
+  readonly note = (name: string, isMismatched: boolean): void => {
+    if (!isMismatched) return void this.#mismatches.delete(name)
+    if (this.#mismatches.has(name)) return
+    const sinceMs = this.#parts.peer.run.clock.monotonicMs()
+    this.#mismatches.set(name, { sinceMs, readAtMs: sinceMs + waitMs.first })
+    this.#schedule()
+  }
+
+  /**
+   * Reads each mismatched key now. A reset lists no deleted items, so after a reset this is how a
+   * watch gets the tombstones of items that were deleted meanwhile.
+   */
+  readFromQuorum(): Promise<void> {
+    return this.#readAll([...this.#mismatches.keys()], false)
+  }
+
+  #schedule(): void {
+    const { peer, signal, failed } = this.#parts
+    if (this.#mismatches.size === 0 || signal.aborted) return
+    this.#cancel ??= peer.run.clock.schedule(waitMs.first, () => void this.#round().catch(failed))
+  }
+
+  async #round(): Promise<void> {
+    const nowMs = this.#parts.peer.run.clock.monotonicMs()
+    const due = [...this.#mismatches].filter(
+      ([name, { readAtMs }]) => readAtMs <= nowMs && this.#parts.isCurrent(name)
+    )
+    for (const [, mismatch] of due)
+      mismatch.readAtMs = nowMs + Math.min(nowMs - mismatch.sinceMs, waitMs.longest)
+    await this.#readAll(
+      due.map(([name]) => name),
+      true
+    )
+    this.#cancel = undefined
+    this.#schedule()
+  }
+
+  async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
+    for (let start = 0; start < names.length && !this.#parts.signal.aborted; start += readsAtOnce)
+      await Promise.all(
+        names.slice(start, start + readsAtOnce).map(name => this.#read(name, needsAllOwners))
+      )
+  }
+
+  /**
+   * The answer reaches the watch through the local view, as that of any read does, and cannot
+   * remove a recent write there. Only an answer of all owners is applied here, and replaces the
+   * item. If one owner is away, it may be the only one that has the write, so the write stays on
+   * the screen. A full replica shows what it stores, so its own answer is enough.
+   */
+  async #read(name: string, needsAllOwners: boolean): Promise<void> {
+    const { peer, items } = this.#parts
+    const item = items().all.get(name)
+    if (item === undefined || !this.#mismatches.has(name)) return
+    const { key, record, sourceRecord, learnedMs } = item
+    const areAllOwners = (replied: readonly string[]): boolean =>
+      peer.run.protocol.isFullReplica ||
+      peer.run.protocol.owners(key).every(owner => replied.includes(owner))
+    const found = await this.#reads.key(
+      key,
+      () => record,
+      replied => !needsAllOwners || !this.#mismatches.has(name) || areAllOwners(replied)
+    )
+    // A page that has arrived during the read may be newer than the answer, which must then not
+    // replace it. Records are compared by content: in the watch of a key, the answer itself has
+    // just become the source's record.
+    const isSourceUnchanged =
+      compareRecords(item.sourceRecord ?? emptyRecord, sourceRecord ?? emptyRecord) === 'equal'
+    const isUnchanged =
+      items().all.get(name) === item && item.learnedMs === learnedMs && isSourceUnchanged
+    if (
+      !needsAllOwners ||
+      found?.from !== 'owners' ||
+      !areAllOwners(found.replied) ||
+      !isUnchanged ||
+      !this.#mismatches.has(name)
+    )
+      return
+    peer.view.keep(key, found.confirmed, false)
+    items().replace(key, found.confirmed)
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * The lists that the application wants to have offline. Their names are on the disk, so each start
+ * goes on with them. This file decides whether they fit, and tells the tabs how far they are.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { offlineListsMax } from '../../../dynamo/core/limits.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { reasonOf, textOf } from '../../support/text.ts'
+import { readOfflineLists, writeOfflineLists } from '../local/offline-row.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+import type { Watches } from './watches.ts'
+import { FetchedList, type FetchedListParts } from './fetched-list.ts'
+import type { OfflineNews } from './patches.ts'
+
+/** How long changes are collected before the lists are looked at. */
+const reviewMs = 50
+
+export class OfflineLists {
+  readonly #peer: WatchedPeer
+  readonly #parts: FetchedListParts
+  /** By name, in the order in which they were asked for. */
+  readonly #lists = new Map<string, FetchedList>()
+  readonly #listeners = new Set<(news: OfflineNews) => void>()
+  /** The end of the last change of the lists. Changes take turns. */
+  #turn: Promise<void> = Promise.resolve()
+  #hasReadRow = false
+  #news: OfflineNews | undefined
+  #cancelReview: (() => void) | undefined
+
+  constructor(peer: WatchedPeer, watches: Watches) {
+    this.#peer = peer
+    this.#parts = { peer, watches, changed: this.#reviewSoon }
+    peer.run.events.add('storage:reopened', () => this.#attach(), undefined)
+    peer.stopped.addEventListener('abort', () => {
+      this.#cancelReview?.()
+      for (const list of this.#lists.values()) list.stop()
+    })
+    this.#attach()
+  }
+
+  /** Resolves when the change is on the disk. */
+  change(added: readonly Uint8Array[], removed: readonly Uint8Array[]): Promise<void> {
+    const changing = this.#turn.then(() => this.#change(added, removed))
+    this.#turn = changing.catch(() => undefined)
+    return changing
+  }
+
+  /** Tells the state as soon as it is known, and after each change. Returns the way to stop. */
+  follow(tell: (news: OfflineNews) => void): () => void {
+    this.#listeners.add(tell)
+    if (this.#news !== undefined) tell(this.#news)
+    return () => void this.#listeners.delete(tell)
+  }
+
+  /** Connects the lists to the current run. A storage that was lost gets their names again. */
+  #attach(): void {
+    const { view, run } = this.#peer
+    view.kept.onLoss = () => (this.#lists.size > 0 ? this.#reviewSoon() : undefined)
+    view.kept.onListDropped = list => {
+      run.options.logger.warn('a list is not kept, for lack of room', { list: textOf(list) })
+      run.events.emit('list:dropped', { list: textOf(list) })
+    }
+    this.#hasReadRow = false
+    const known = [...this.#lists.values()].map(({ list }) => list)
+    this.change(known, []).catch((error: unknown) => {
+      if (!this.#peer.isStopped)
+        run.options.logger.warn('the offline lists cannot be loaded', { reason: reasonOf(error) })
+    })
+  }
+
+  async #change(added: readonly Uint8Array[], removed: readonly Uint8Array[]): Promise<void> {
+    const { view, run } = this.#peer
+    await view.kept.load()
+    const before = this.#hasReadRow
+      ? [...this.#lists.values()].map(({ list }) => list)
+      : await readOfflineLists(run.storage)
+    const wanted = new Map([...before, ...added].map(list => [toMapKey(list), list]))
+    for (const list of removed) wanted.delete(toMapKey(list))
+    if (wanted.size > offlineListsMax)
+      throw new StoreError(
+        'ERR_OVERLOADED',
+        `A device keeps at most ${offlineListsMax} lists offline. Take some back first.`
+      )
+    // A call either adds or removes, so the number tells whether anything has changed.
+    if (wanted.size !== before.length)
+      await writeOfflineLists(view.kept.makingRoom(), [...wanted.values()])
+    if (this.#peer.isStopped) return
+    this.#hasReadRow = view === this.#peer.view
+    this.#take(wanted)
+  }
+
+  /** Lists that did not fit are tried again, because there may be room now. */
+  #take(wanted: ReadonlyMap<string, Uint8Array>): void {
+    const { kept } = this.#peer.view
+    for (const [name, list] of this.#lists) {
+      if (wanted.has(name)) continue
+      list.stop()
+      this.#lists.delete(name)
+      kept.release(name)
+    }
+    for (const [name, list] of wanted) {
+      const fetched = this.#lists.get(name) ?? new FetchedList(this.#parts, list)
+      this.#lists.set(name, fetched)
+      fetched.start()
+    }
+    kept.need({ offlineLists: { has: name => this.#lists.get(name)?.isFollowed === true } })
+    this.#review()
+  }
+
+  readonly #reviewSoon = (): void => {
+    if (this.#peer.isStopped) return
+    this.#cancelReview ??= this.#peer.run.clock.schedule(reviewMs, () => {
+      this.#cancelReview = undefined
+      this.#review()
+    })
+  }
+
+  #review(): void {
+    const { view, run } = this.#peer
+    const { kept } = view
+    const bytesMax = kept.offlineBytesMax
+    // A browser may offer less than yesterday. That must not cost a user in the basement her lists.
+    if (run.connectivity.isOnline) this.#makeFit(bytesMax)
+    const lists = [...this.#lists.values()]
+    const hasLost = lists.filter(list => list.review()).length > 0
+    const bytes = this.#bytes()
+    // The storage may have been full of other copies.
+    const storage = run.storage.status()
+    if (hasLost && storage.bytesMax !== undefined)
+      kept.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
+    for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) kept.release(name)
+    kept.evictBeyondBound()
+    // After a reload, "ready for offline" must not go out for a moment.
+    if (this.#news === undefined && lists.some(({ isBeingWritten }) => isBeingWritten)) return
+    const news = { lists: lists.map(list => list.news), bytes, bytesMax }
+    if (isSameData(news, this.#news)) return
+    this.#news = news
+    for (const tell of [...this.#listeners]) tell(news)
+  }
+
+  /**
+   * Gives up the largest lists until the others fit. Those that are ready come last, so that a new
+   * wish does not cost the user what was there.
+   */
+  #makeFit(bytesMax: number): void {
+    const { kept } = this.#peer.view
+    let bytes = this.#bytes()
+    if (bytes <= bytesMax) return
+    const lists = this.#followed().sort(
+      (a, b) => Number(a.isReady) - Number(b.isReady) || kept.bytesOf(b.list) - kept.bytesOf(a.list)
+    )
+    for (const each of lists) {
+      if (bytes <= bytesMax) return
+      bytes -= kept.bytesOf(each.list)
+      each.giveUp(`the offline lists need more than the ${bytesMax} bytes that they may take`)
+    }
+  }
+
+  #followed(): FetchedList[] {
+    return [...this.#lists.values()].filter(({ isFollowed }) => isFollowed)
+  }
+
+  #bytes(): number {
+    const { kept } = this.#peer.view
+    return this.#followed().reduce((bytes, { list }) => bytes + kept.bytesOf(list), 0)
+  }
+}

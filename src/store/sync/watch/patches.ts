@@ -1,0 +1,105 @@
+/**
+ * What the watch of a range sends to the tab that asked for it: changes, and never the whole list
+ * again.
+ */
+import type { ErrorCode } from '../../../dynamo/core/errors.ts'
+import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { Writers } from '../requests/read-results.ts'
+import { writerOf } from '../../../dynamo/core/identifiers.ts'
+import type { OfflineList, OfflineState } from '../../api/offline.ts'
+import type { RangeChange, WatchChange } from '../../api/requests.ts'
+
+/** Bounds of one patch. The tab that takes it must be able to draw before the next. */
+export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
+
+/** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
+export interface ShownItem {
+  /** The second part of its key, as a name (`toMapKey`). */
+  readonly name: string
+  /** The leading tab shares it with the running peer, so callers get only copies of its values. */
+  readonly record: WholeRecord
+}
+
+/** What a tab needs beside the records of a patch, to make results of them. */
+export interface RecordReader {
+  /** The peer ids of the members that wrote them, by replica id. */
+  readonly writers: ReadonlyMap<string, string>
+  readonly seal: Pick<ContextSeal, 'cluster' | 'tag' | 'key'>
+  /** True for records that were read from the database before the peer ran. */
+  readonly isEarly: boolean
+}
+
+/** What a tab needs to know of a view beside what applications see. */
+interface ViewStatus {
+  /** False on a device that knows that it is offline, and has nothing of the key or the range. */
+  readonly isKnown: boolean
+  /**
+   * True if an edit may be made to it at once: it is current, or the device knows that it is
+   * offline.
+   */
+  readonly isEditable: boolean
+  /**
+   * The view has every write that was answered before `markWatch` was called with this number. That
+   * is how a tab learns that its mirror has caught up. It is 0 at first.
+   */
+  readonly mark: number
+}
+
+export type KeyPatch = WatchChange & ViewStatus
+
+/** What a view is: current or kept, whole or a part, and where the items beyond its limit begin. */
+export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
+  /**
+   * True while all that there is to show are the first pages of a download. A live value shows
+   * them. A watch waits, because programs take its first value for the list.
+   */
+  readonly isFirstLoad?: boolean
+  /** True if the owners themselves may lack items. Callers are then not told `isWhole`. */
+  readonly isOrphaned?: boolean
+}
+
+export interface RangePatch {
+  /**
+   * True when a full listing begins. Whatever is not named from here up to the next `view` is gone.
+   */
+  readonly isFirst: boolean
+  /**
+   * Items that are new or have changed. A full listing has them in the order of the range, and
+   * later patches in any order.
+   */
+  readonly changed: readonly ShownItem[]
+  readonly reader: RecordReader
+  /** The names of the items that were deleted, or have left the window. */
+  readonly removed: readonly string[]
+  /**
+   * `undefined` while more pieces of the same change follow. Nothing of it is to be shown before
+   * the last one.
+   */
+  readonly view: RangeState | undefined
+}
+
+export function readerOf(
+  items: readonly ShownItem[],
+  members: Writers,
+  { cluster, tag, key }: ContextSeal,
+  isEarly = false
+): RecordReader {
+  const writers = new Map<string, string>()
+  for (const { record } of items)
+    for (const { request } of record.siblings) {
+      const replica = writerOf(request)
+      const member = writers.has(replica) ? undefined : members.ofReplica(replica)
+      if (member !== undefined) writers.set(replica, member.peerId)
+    }
+  return { writers, seal: { cluster, tag, key }, isEarly }
+}
+
+/** How far an offline list has got. An error does not cross to another tab as it is. */
+export interface ListNews extends Omit<OfflineList, 'error'> {
+  readonly error: { readonly code: ErrorCode; readonly message: string } | undefined
+}
+
+export interface OfflineNews extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
+  readonly lists: readonly ListNews[]
+}

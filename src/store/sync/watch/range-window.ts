@@ -1,0 +1,305 @@
+/**
+ * One reader's range of a watched list. It notes which of its items have changed since the reader
+ * last asked, and makes the next patch of those alone. So a slow reader has no queue, and a change
+ * costs the same in a list of any length.
+ */
+import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
+import { emptyRecord, valueBytes, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import type { CheckedRange } from '../../engine/input/options.ts'
+import { isCovered, isIn, itemNamed, spanOf, type Span } from '../local/spans.ts'
+import { splitAtHole } from '../local/span-sets.ts'
+import { hasValue } from '../local/stored-view.ts'
+import type { WatchedList, MissingSpan } from './watched-list.ts'
+import { ChangeFlag } from './change-flag.ts'
+import {
+  pieceMax,
+  readerOf,
+  type RangePatch,
+  type RangeState,
+  type RecordReader,
+  type ShownItem
+} from './patches.ts'
+import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
+
+/**
+ * Items that are in memory beyond the limit, so that most deletes need no read to fill the window
+ * again.
+ */
+const spareItems = 8
+/**
+ * How long a window still counts as current after its feed has ceased to be. A change of owner
+ * takes less, and the app's "offline" badge would flicker for it.
+ */
+const staysCurrentMs = 1000
+
+/** What a window needs to know of the feed that it lives on. */
+export interface WindowFeed {
+  readonly watched: WatchedList
+  /** True while the feed has caught up. */
+  readonly isLive: boolean
+  /** True while items are arriving that do not make a whole range yet. */
+  readonly isDownloading: boolean
+  /** While some pages of a download have arrived and others have not: the spans of those pages. */
+  readonly downloaded: readonly Span[]
+}
+
+export class RangeWindow {
+  readonly changeFlag = new ChangeFlag()
+  readonly span: Span
+  limit: number
+  /**
+   * The number of the reader's last `markWatch` call. The next patch brings it back (`patches.ts`).
+   */
+  mark = 0
+  readonly #peer: WatchedPeer
+  readonly #feed: WindowFeed
+  readonly #range: CheckedRange
+  /** What the reader has of each item. */
+  readonly #sent = new Map<string, WholeRecord>()
+  readonly #dirty = new Set<string>()
+  /** The span that the reader sees; `undefined` before its first listing. */
+  #visibleSpan: Span | undefined
+  /** The state in the last patch; `undefined` also between two pieces. */
+  #state: RangeState | undefined
+  #isCurrent = false
+  /**
+   * Is set while the window waits for the owners: at its start, and after it has ceased to be
+   * current.
+   */
+  #cancelWait: (() => void) | undefined
+
+  constructor(peer: WatchedPeer, feed: WindowFeed, range: CheckedRange) {
+    this.#peer = peer
+    this.#feed = feed
+    this.#range = range
+    this.span = spanOf(range)
+    this.limit = range.limit
+    if (firstWaitOf(peer) > 0) this.#wait(firstWaitOf(peer))
+  }
+
+  /**
+   * What the window lacks beyond these spans, if anything. It needs one more item than its limit,
+   * to know whether there is a `next`.
+   */
+  missingSpan(spans: readonly Span[]): MissingSpan | undefined {
+    const { reverse } = this.#range
+    const { covered, rest } = splitAtHole(spans, this.span, reverse)
+    const count = rest === undefined ? Infinity : this.#feed.watched.countIn(covered)
+    return rest === undefined || count > this.limit
+      ? undefined
+      : { span: rest, count: this.limit + spareItems - count, reverse }
+  }
+
+  /** The span that must stay in memory for this window. */
+  get needed(): Span {
+    return this.#firstItems(this.#feed.watched.loaded, this.limit + spareItems)
+  }
+
+  /**
+   * Items beyond the limit are about to leave the memory. Those that the reader still has must be
+   * removed there.
+   */
+  dropBeyondLimit(): void {
+    if (this.#visibleSpan !== undefined)
+      this.#moveTo(this.#firstItems([this.#visibleSpan], this.limit))
+  }
+
+  changed(name: string, shown: WholeRecord): void {
+    if (!isIn(this.span, name)) return
+    const isSeen =
+      this.#visibleSpan !== undefined && isIn(this.#visibleSpan, name) && hasValue(shown)
+    if (isSeen || this.#sent.has(name)) this.#dirty.add(name)
+    else this.#dirty.delete(name)
+    this.changeFlag.set()
+  }
+
+  /**
+   * The feed has caught up or fallen behind, or a span has been filled. A window that grows stays
+   * current while it is filled.
+   */
+  review(): void {
+    const { watched, isLive } = this.#feed
+    const wasCurrent = this.#isCurrent
+    this.#isCurrent = isLive && (wasCurrent || this.missingSpan(watched.followed) === undefined)
+    if (wasCurrent && !this.#isCurrent) this.#wait(staysCurrentMs)
+    this.changeFlag.set()
+  }
+
+  /** The next patch, if anything has changed. */
+  take(): RangePatch | undefined {
+    const { watched } = this.#feed
+    const visibleSpan = this.#firstItems(
+      this.#isCurrent ? watched.followed : watched.loaded,
+      this.limit
+    )
+    const isFirst = this.#visibleSpan === undefined
+    if (
+      isFirst &&
+      !this.#isCurrent &&
+      (this.#isWaiting || this.missingSpan(watched.loaded) !== undefined)
+    )
+      return undefined
+    const isKnown = this.#isKnown(visibleSpan)
+    const hasFirstPages = watched.countIn(this.#firstItems(this.#feed.downloaded, 1)) > 0
+    if (isFirst && !isKnown && !hasFirstPages) return this.#unknownPatch()
+    if (this.#awaitsReplacements(visibleSpan)) return undefined
+    this.#moveTo(visibleSpan)
+    const { changed, removed } = this.#piece(visibleSpan)
+    const state =
+      this.#dirty.size > 0 ? undefined : this.#stateOf(visibleSpan, !isKnown && hasFirstPages)
+    if (
+      changed.length + removed.length === 0 &&
+      state !== undefined &&
+      isSameState(state, this.#state)
+    )
+      return undefined
+    this.#state = state
+    return { isFirst, changed, removed, view: state, reader: this.#readerOf(changed) }
+  }
+
+  close(): void {
+    this.#cancelWait?.()
+  }
+
+  get #isWaiting(): boolean {
+    return this.#cancelWait !== undefined && !this.#peer.run.connectivity.isOffline
+  }
+
+  /**
+   * True while items have left, and those that take their place are on their way. Say that somebody
+   * deletes all 20 items of a window on a long list. The reader gets the next 20 in the same
+   * change, so the user never sees an empty list.
+   */
+  #awaitsReplacements(visibleSpan: Span): boolean {
+    const { watched, isDownloading } = this.#feed
+    return (
+      isDownloading &&
+      watched.countIn(visibleSpan) < Math.min(this.limit, this.#sent.size) &&
+      this.missingSpan(watched.followed) !== undefined
+    )
+  }
+
+  #wait(ms: number): void {
+    this.#cancelWait?.()
+    this.#cancelWait = this.#peer.run.clock.schedule(ms, () => {
+      this.#cancelWait = undefined
+      this.changeFlag.set()
+    })
+  }
+
+  /** The span of the first `count` items, as far as `spans` have no hole. */
+  #firstItems(spans: readonly Span[], count: number): Span {
+    const { reverse } = this.#range
+    return this.#feed.watched.shortened(
+      splitAtHole(spans, this.span, reverse).covered,
+      count,
+      reverse
+    )
+  }
+
+  /**
+   * True if there is something to show, apart from a first download. Otherwise the user would see
+   * "no items" for a list that has not been read yet.
+   */
+  #isKnown(visibleSpan: Span): boolean {
+    const { watched, isDownloading, downloaded } = this.#feed
+    const isLoading =
+      isDownloading || (downloaded.length > 0 && this.#peer.run.connectivity.isOnline)
+    if (isCovered(watched.complete, visibleSpan)) return true
+    if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isLoading)) return true
+    for (const key of this.#peer.view.overlay.keys(watched.list))
+      if (isIn(this.span, toMapKey(key))) return true
+    return false
+  }
+
+  /**
+   * Nothing is known of the range. Offline, the reader gets a patch that says so, and need not
+   * wait.
+   */
+  #unknownPatch(): RangePatch | undefined {
+    const isEditable = this.#peer.run.connectivity.isOffline
+    const state = {
+      from: 'kept',
+      isWhole: false,
+      next: undefined,
+      isKnown: false,
+      isEditable,
+      mark: this.mark
+    } as const
+    if (this.#state === undefined ? !isEditable : isSameState(state, this.#state)) return undefined
+    this.#state = state
+    return { isFirst: false, changed: [], removed: [], view: state, reader: this.#readerOf([]) }
+  }
+
+  /** Only the far edge of a window moves. The items that it passes have entered or left. */
+  #moveTo(visibleSpan: Span): void {
+    const { reverse } = this.#range
+    const edgeOf = (span: Span): string => (reverse ? span.from : span.before)
+    const start = reverse ? this.span.before : this.span.from
+    const [from, before] = [
+      this.#visibleSpan === undefined ? start : edgeOf(this.#visibleSpan),
+      edgeOf(visibleSpan)
+    ].sort() as [string, string]
+    for (const name of this.#feed.watched.namesIn({ from, before }, reverse)) this.#dirty.add(name)
+    this.#visibleSpan = visibleSpan
+  }
+
+  #piece(visibleSpan: Span): Pick<RangePatch, 'changed' | 'removed'> {
+    const { list, items } = this.#feed.watched
+    const prefixLength = listPrefix(list).length
+    const changed: ShownItem[] = []
+    const removed: string[] = []
+    let bytes = 0
+    for (const name of this.#dirty) {
+      if (changed.length + removed.length === pieceMax.items || bytes >= pieceMax.bytes) break
+      this.#dirty.delete(name)
+      const item = isIn(visibleSpan, name) ? items.all.get(name) : undefined
+      const shown = item?.shown ?? emptyRecord
+      if (item === undefined || !hasValue(shown)) {
+        if (this.#sent.delete(name)) removed.push(name.slice(prefixLength))
+      } else if (this.#sent.get(name) !== shown) {
+        this.#sent.set(name, shown)
+        changed.push({ name: name.slice(prefixLength), record: shown })
+        bytes += valueBytes(shown)
+      }
+    }
+    return { changed, removed }
+  }
+
+  #readerOf(items: readonly ShownItem[]): RecordReader {
+    const { protocol, seal } = this.#peer.run
+    return readerOf(items, protocol.members, seal)
+  }
+
+  #stateOf(visibleSpan: Span, isFirstLoad: boolean): RangeState {
+    const { watched } = this.#feed
+    const { reverse } = this.#range
+    const isCurrent = this.#isCurrent || (this.#state?.from === 'owners' && this.#isWaiting)
+    const [edge, end] = reverse
+      ? [visibleSpan.from, this.span.from]
+      : [visibleSpan.before, this.span.before]
+    return {
+      from: isCurrent ? 'owners' : 'kept',
+      isWhole:
+        isCovered(watched.complete, visibleSpan) || this.#peer.view.isReplicaWhole(watched.list),
+      next: edge === end ? undefined : itemNamed(watched.list, edge),
+      isKnown: true,
+      isFirstLoad,
+      isOrphaned: this.#peer.run.protocol.isOrphaned(watched.list),
+      isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
+      mark: this.mark
+    }
+  }
+}
+
+function isSameState(a: RangeState, b: RangeState | undefined): boolean {
+  const isSameNext =
+    a.next === undefined || b?.next === undefined ? a.next === b?.next : equalBytes(a.next, b.next)
+  return (
+    isSameNext &&
+    (
+      ['from', 'isWhole', 'isKnown', 'isFirstLoad', 'isOrphaned', 'isEditable', 'mark'] as const
+    ).every(field => a[field] === b?.[field])
+  )
+}

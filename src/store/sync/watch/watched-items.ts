@@ -1,0 +1,291 @@
+/**
+ * The confirmed state of watched keys in memory, and what is shown of each.
+ *
+ * A watch has one *source*: the feed of its list, or the reads of its key. A record from the source
+ * replaces the one here, unless the user would then lose a write that was on the screen. The owner
+ * that sent the record may just lag. But it may also be right: a write can be lost, and a delete
+ * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
+ * *mismatch* until `mismatches.ts` has asked the other owners.
+ */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
+import {
+  emptyRecord,
+  isSameWrite,
+  maximalSiblings,
+  mergeRecords,
+  type Sibling,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import { compareRecords } from '../../../dynamo/core/versions/order.ts'
+import { checkOf, minus, plus } from '../../../dynamo/protocol/feed/list-sums.ts'
+import { withHiddenWritesNamed } from '../local/hidden-writes.ts'
+import { hasValue, type Confirmed } from '../local/stored-view.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** Expiries are in wall time, which may jump, so no timer is trusted for longer. */
+const reviewEveryMs = 30_000
+
+export interface WatchedItem extends Confirmed {
+  readonly name: string
+  /**
+   * The record that the source sent last, or that the disk had. It is `undefined` if all that is
+   * known of the key are single writes, such as this device's own.
+   */
+  readonly sourceRecord: WholeRecord | undefined
+  /** What callers see. It stays the same object until they could tell the difference. */
+  readonly shown: WholeRecord
+}
+
+class MutableItem implements WatchedItem {
+  readonly name: string
+  record: WholeRecord = emptyRecord
+  learnedMs = 0
+  sourceRecord: WholeRecord | undefined
+  shown: WholeRecord = emptyRecord
+  /** What `sourceRecord` adds to the check. */
+  check = 0
+  /** When it is queued to be looked at again. */
+  reviewAtMs = Infinity
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Made when it is needed: an array of bytes takes several times the memory of a name. */
+  get key(): Uint8Array {
+    return fromMapKey(this.name)
+  }
+}
+
+export interface WatchedItemsParts {
+  readonly peer: WatchedPeer
+  /**
+   * True drops keys that are absent, or were deleted so long ago that no owner can have their
+   * values. A list does that, or it would keep every item that it ever had.
+   */
+  readonly dropsAbsentKeys: boolean
+  /** What is shown of a key has changed. */
+  readonly changed: (name: string, shown: WholeRecord) => void
+  /** A key has become a mismatch, or has ceased to be one. */
+  readonly mismatchChanged: (name: string, isMismatched: boolean) => void
+}
+
+export class WatchedItems {
+  /** The sum over the visible values in the source's records, to compare with an owner's. */
+  check = 0
+  readonly #parts: WatchedItemsParts
+  readonly #items = new Map<string, MutableItem>()
+  readonly #reviews = new DeadlineQueue<MutableItem>()
+  #cancelReview: (() => void) | undefined
+  #isClosed = false
+  #absences: number
+  /** The wall time at which this peer was last found to be back from a long absence. */
+  #returnedMs = -Infinity
+
+  constructor(parts: WatchedItemsParts) {
+    this.#parts = parts
+    this.#absences = parts.peer.run.protocol.absences
+  }
+
+  get all(): ReadonlyMap<string, WatchedItem> {
+    return this.#items
+  }
+
+  /** Takes what is on the disk, unless an owner has answered meanwhile. */
+  load({ key, record, learnedMs }: Confirmed): WatchedItem {
+    const item = this.#itemOf(key)
+    if (item.sourceRecord !== undefined) return item
+    item.record = mergeRecords(item.record, record)
+    item.learnedMs = Math.max(item.learnedMs, learnedMs)
+    this.#setSourceRecord(item, record)
+    this.#show(item)
+    return item
+  }
+
+  /**
+   * Applies a record from owners, and returns the confirmed state. `isFromSource` is false for a
+   * read beside the feed that is followed, such as a `get` of an item of a watched list.
+   *
+   * - A newer record replaces the one here.
+   * - An earlier state of the same history is ignored: that owner lags.
+   * - A concurrent or empty record is merged if the one here is recent. Otherwise it replaces it.
+   *   The key may have been deleted and reaped since, and a merge would bring the deleted value
+   *   back.
+   */
+  applyAnswer(key: Uint8Array, record: WholeRecord, isFromSource: boolean): WholeRecord {
+    const item = this.#itemOf(key)
+    const order = compareRecords(item.record, record)
+    // After a reap, a key begins a fresh history. So an earlier state of the same history cannot
+    // come from a reap, and is ignored however old the record here is.
+    const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)
+    if (order !== 'older' && !isEarlier && this.#cannotBeReaped(item))
+      item.record = mergeRecords(item.record, withHiddenWritesNamed(record, item.record))
+    else if (!isEarlier) this.#setConfirmed(item, record)
+    // A feed sends a lone sibling without the list of writes that it has superseded. This record
+    // has the same writes with their lists, which hide a retried write's second copy
+    // (`local/hidden-writes.ts`).
+    else if (order === 'equal' && record.siblings.length > 1) item.record = record
+    if (isFromSource) this.#setSourceRecord(item, record)
+    this.#show(item)
+    return item.record
+  }
+
+  /**
+   * Adds writes that are known to be stored: one that was acknowledged, or what the replica here
+   * has got.
+   */
+  mergeWrites(key: Uint8Array, record: WholeRecord): void {
+    const item = this.#itemOf(key)
+    const merged = mergeRecords(item.record, record)
+    if (merged !== item.record) this.#setConfirmed(item, merged)
+    this.#show(item)
+  }
+
+  /**
+   * Replaces whatever is here. The record is from all owners, or from the watch of the key's list.
+   */
+  replace(key: Uint8Array, record: WholeRecord): void {
+    const item = this.#itemOf(key)
+    if (!isSameState(item.record, record)) this.#setConfirmed(item, record)
+    this.#setSourceRecord(item, record)
+    this.#show(item)
+  }
+
+  /** The own writes of a key have changed. */
+  refresh(key: Uint8Array): void {
+    this.#show(this.#itemOf(key))
+  }
+
+  /** Removes a key from memory, without reporting a change. */
+  drop(name: string): void {
+    this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
+    this.#items.delete(name)
+    this.#parts.mismatchChanged(name, false)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#cancelReview?.()
+  }
+
+  #itemOf(key: Uint8Array): MutableItem {
+    const name = toMapKey(key)
+    const known = this.#items.get(name)
+    if (known !== undefined) return known
+    const item = new MutableItem(name)
+    this.#items.set(name, item)
+    return item
+  }
+
+  #setConfirmed(item: MutableItem, record: WholeRecord): void {
+    // Otherwise a record that comes after the return would count as one from before it.
+    this.#noteReturn()
+    item.record = record
+    item.learnedMs = this.#parts.peer.run.clock.wallMs()
+  }
+
+  #noteReturn(): void {
+    const { protocol, clock } = this.#parts.peer.run
+    if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
+    this.#absences = protocol.absences
+  }
+
+  #setSourceRecord(item: MutableItem, record: WholeRecord): void {
+    const check = checkOf(item.key, record)
+    this.check = plus(minus(this.check, item.check), check)
+    item.check = check
+    item.sourceRecord = record
+  }
+
+  /**
+   * True if no delete of this record can have been reaped yet: the device learned it recently, and
+   * has not been away since, or still has to hand it to an owner. An owner that answers without the
+   * record then lags, or has lost it. What may be the last copy stays too, until the read of its
+   * mismatch has looked for a grave.
+   */
+  #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
+    const { protocol, clock } = this.#parts.peer.run
+    this.#noteReturn()
+    const isRecent =
+      learnedMs >= this.#returnedMs &&
+      Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
+    return isRecent || protocol.hasHint(key) || protocol.mayHaveLastCopy(key)
+  }
+
+  #show(item: MutableItem): void {
+    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#parts
+    const { name, key, record, sourceRecord = emptyRecord } = item
+    const shown = peer.view.stored.shown(key, record)
+    const isMismatched =
+      (hasValue(record) || hasValue(sourceRecord)) && !isSameState(record, sourceRecord)
+    mismatchChanged(name, isMismatched)
+    const isGone =
+      dropsAbsentKeys && !isMismatched && !hasValue(record) && !peer.view.overlay.has(key)
+    const forgetAtMs =
+      record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
+    if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {
+      this.drop(name)
+      if (record.siblings.length > 0) peer.view.forgetDelete(key)
+    } else this.#reviewAt(item, isGone ? forgetAtMs : this.#expiryMs(record, shown))
+    if (
+      isSameState(item.shown, shown) &&
+      maximalSiblings(item.shown).length === maximalSiblings(shown).length
+    )
+      return
+    item.shown = shown
+    changed(name, shown)
+  }
+
+  /**
+   * When a value may next become overdue, by this device's clock. One that is hidden already comes
+   * back if that clock proves wrong.
+   */
+  #expiryMs(record: WholeRecord, shown: WholeRecord): number {
+    const { clock, protocol } = this.#parts.peer.run
+    let nextMs = Infinity
+    for (const { value, expiresAtMs } of [...record.siblings, ...shown.siblings]) {
+      if (value === undefined || expiresAtMs === undefined) continue
+      const dueMs = expiresAtMs + protocol.clockLeadMs
+      nextMs = Math.min(nextMs, dueMs > clock.wallMs() ? dueMs : clock.wallMs() + reviewEveryMs)
+    }
+    return nextMs
+  }
+
+  #reviewAt(item: MutableItem, atMs: number): void {
+    if (atMs >= item.reviewAtMs) return
+    const isFirst = atMs < this.#reviews.next()
+    item.reviewAtMs = atMs
+    this.#reviews.add(atMs, item)
+    if (isFirst) this.#scheduleReview()
+  }
+
+  #scheduleReview(): void {
+    const { clock } = this.#parts.peer.run
+    this.#cancelReview?.()
+    if (this.#isClosed || this.#reviews.next() === Infinity) return
+    this.#cancelReview = clock.schedule(
+      Math.min(Math.max(this.#reviews.next() - clock.wallMs(), 0), reviewEveryMs),
+      () => {
+        for (let left = reviewsAtOnce; left > 0; left--) {
+          const item = this.#reviews.takeDue(clock.wallMs())
+          if (item === undefined) break
+          item.reviewAtMs = Infinity
+          if (this.#items.get(item.name) === item) this.#show(item)
+        }
+        this.#scheduleReview()
+      }
+    )
+  }
+}
+
+/** Many items may expire together. */
+const reviewsAtOnce = 512
+
+function isSameState({ siblings }: WholeRecord, { siblings: others }: WholeRecord): boolean {
+  return (
+    siblings === others ||
+    (siblings.length === others.length &&
+      siblings.every((one, index) => isSameWrite(one, others[index] as Sibling)))
+  )
+}

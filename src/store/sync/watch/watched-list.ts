@@ -1,0 +1,159 @@
+/**
+ * The part of a watched list that is in memory: its items in order, and which spans of it are
+ * loaded, complete and followed.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { boundsOf, isIn, type Span } from '../local/spans.ts'
+import { endedBefore, intersection, withComplete, withSpan } from '../local/span-sets.ts'
+import { hasValue } from '../local/stored-view.ts'
+import { WatchedItems, type WatchedItemsParts } from './watched-items.ts'
+import { forwards, SortedRows } from '../../engine/runtime/sorted-rows.ts'
+import type { WatchedPeer } from './watched-peer.ts'
+
+/** A span that a window lacks, and how many items it wants of it. */
+export interface MissingSpan {
+  readonly span: Span
+  readonly count: number
+  readonly reverse: boolean
+}
+
+export class WatchedList {
+  readonly list: Uint8Array
+  readonly items: WatchedItems
+
+  /** The spans in which all that this device has is in memory. */
+  loaded: readonly Span[] = []
+  /** The spans in which no item is missing, each as of a moment of its own. */
+  complete: readonly Span[] = []
+  /** The spans that the feed keeps up to date. */
+  followed: readonly Span[] = []
+  /** True once the disk has given an item that shows a value. */
+  hasStoredItems = false
+  readonly #peer: WatchedPeer
+  /** The items that show a value, in order, so that a window finds its edge without a scan. */
+  readonly #visible = new SortedRows<true>(forwards)
+  /**
+   * Spans that the disk has failed to give. They count as loaded, so that the windows do not wait
+   * for the disk, and the owners can fill them.
+   */
+  #unread: readonly Span[] = []
+
+  constructor(
+    list: Uint8Array,
+    { peer, changed, mismatchChanged }: Omit<WatchedItemsParts, 'dropsAbsentKeys'>
+  ) {
+    this.list = list
+    this.#peer = peer
+    this.items = new WatchedItems({
+      peer,
+      dropsAbsentKeys: true,
+      mismatchChanged,
+      changed: (name, shown) => {
+        this.#visible.set(name, hasValue(shown) || undefined)
+        changed(name, shown)
+      }
+    })
+  }
+
+  get hasFailedToLoad(): boolean {
+    return this.#unread.length > 0
+  }
+
+  /** How many items show a value. */
+  get visibleCount(): number {
+    return this.#visible.names.length
+  }
+
+  /** How many items of a span show a value. */
+  countIn({ from, before }: Span): number {
+    return Math.max(this.#visible.countBefore(before) - this.#visible.countBefore(from), 0)
+  }
+
+  /** The names of the items of a span that show a value. */
+  namesIn({ from, before }: Span, reverse: boolean): readonly string[] {
+    const visible = this.#visible
+    const names = visible.names.slice(visible.countBefore(from), visible.countBefore(before))
+    return reverse ? names.reverse() : names
+  }
+
+  /** Cuts a span down to its first `count` items that show a value, or in reverse to its last. */
+  shortened(span: Span, count: number, reverse: boolean): Span {
+    if (this.countIn(span) <= count) return span
+    const visible = this.#visible
+    if (reverse)
+      return { ...span, from: visible.names[visible.countBefore(span.before) - count] as string }
+    const last = visible.names[visible.countBefore(span.from) + count - 1] as string
+    return { ...span, before: forwards.after(last) }
+  }
+
+  /** Reads from the disk. */
+  async load({ span, count, reverse }: MissingSpan, signal: AbortSignal): Promise<void> {
+    const { view } = this.#peer
+    let read = span
+    try {
+      await view.kept.load()
+      let left = count
+      await view.stored.walk({ ...boundsOf(this.list, span), reverse }, item => {
+        if (signal.aborted) return false
+        const { name, shown } = this.items.load(item)
+        if (!hasValue(shown)) return true
+        this.hasStoredItems = true
+        if (--left > 0) return true
+        read = reverse ? { ...span, from: name } : { ...span, before: forwards.after(name) }
+        return false
+      })
+      if (signal.aborted) return
+      for (const marked of eachWithin(view.kept.spans(this.list), withSpan(this.loaded, read)))
+        this.complete = withComplete(this.complete, marked)
+    } catch (error) {
+      if (!isStoreError(error)) throw error
+      this.#unread = withSpan(this.#unread, span)
+      // The owners cannot bring the writes that they have not got yet.
+      for (const key of view.overlay.keys(this.list))
+        if (isIn(span, toMapKey(key))) this.items.refresh(key)
+    }
+    this.loaded = withSpan(this.loaded, read)
+  }
+
+  /** Tries again what the disk has failed to give. */
+  async loadAgain(signal: AbortSignal): Promise<void> {
+    const unread = this.#unread
+    this.#unread = []
+    for (const span of unread) await this.load({ span, count: Infinity, reverse: false }, signal)
+  }
+
+  /** The owners have sent all items of this span, and the feed brings their changes. */
+  follow(span: Span): void {
+    this.loaded = withSpan(this.loaded, span)
+    this.followed = withSpan(this.followed, span)
+    this.complete = this.followed.reduce(withComplete, this.complete)
+    if (this.hasFailedToLoad)
+      this.#unread = this.#unread.filter(
+        ({ from, before }) => from < span.from || before > span.before
+      )
+  }
+
+  /** Somebody else has written this item. See `LocalView.noteArrival`. */
+  noteArrival(name: string, current: readonly Span[]): void {
+    const record = this.items.all.get(name)?.record
+    if (record === undefined || !hasValue(record))
+      this.complete = endedBefore(this.complete, name, current)
+  }
+
+  /** Removes all items outside these spans from memory. */
+  dropOutside(spans: readonly Span[]): void {
+    const stays = (name: string): boolean => spans.some(span => isIn(span, name))
+    for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
+    this.#visible.removeAll((_, name) => !stays(name))
+    this.loaded = intersection(this.loaded, spans)
+    this.complete = eachWithin(this.complete, spans)
+    this.followed = intersection(this.followed, spans)
+    this.#unread = intersection(this.#unread, spans)
+  }
+}
+
+/** The parts of complete spans that lie within `bounds`. Those of two spans are not joined. */
+function eachWithin(complete: readonly Span[], bounds: readonly Span[]): readonly Span[] {
+  return complete.flatMap(span => intersection([span], bounds))
+}
