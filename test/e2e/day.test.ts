@@ -1,4 +1,4 @@
-/** The day of `test/simulated/day` once in a real Chromium, with two tabs and a real server. */
+/** The day of `test/simulated/app/day` once in a real Chromium, with two tabs and a real server. */
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { cp, rm } from 'node:fs/promises'

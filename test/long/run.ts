@@ -24,15 +24,15 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'long outages during ring changes lose no acknowledged write'
   },
   friends: {
-    script: '../simulated/friends/run.ts',
+    script: '../simulated/dynamo/friends/run.ts',
     shows: 'browsers alone keep a list, however their users come and go'
   },
   rules: {
-    script: '../simulated/rules/run.ts',
+    script: '../simulated/app/rules/run.ts',
     shows: 'actions, agree and derived lists keep their promises under faults'
   },
   'accounts-under-faults': {
-    script: '../simulated/accounts/run.ts',
+    script: '../simulated/integrations/better-auth/run.ts',
     shows: 'an address is taken once, a token is used once, and an ended login stays ended'
   },
   accounts: {
@@ -40,7 +40,7 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'two sign-ups with one address on two machines make one user, also with a kill -9'
   },
   day: {
-    script: '../simulated/day/run.ts',
+    script: '../simulated/app/day/run.ts',
     shows: 'writes, text, actions and files of one device have one order, state and sign-out'
   },
   hooks: {

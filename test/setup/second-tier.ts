@@ -28,8 +28,8 @@ export const secondTier: readonly string[] = [
   'test/e2e/tutorial.test.ts',
   'test/e2e/typing.test.ts',
   // Better Auth's own suites for adapters.
-  'test/nodejs/accounts/suites-on-one-server.test.ts',
-  'test/nodejs/accounts/suites-on-three-servers.test.ts',
+  'test/nodejs/integrations/better-auth/suites-on-one-server.test.ts',
+  'test/nodejs/integrations/better-auth/suites-on-three-servers.test.ts',
   // The network behind proxies, and over a week.
   'test/nodejs/adapters/network-proxy.test.ts',
   'test/nodejs/adapters/network-week.test.ts'

@@ -5,7 +5,7 @@ import { isStoreError, readableValues } from '../../../src/entry/public.ts'
 import { useEntries, useSyncState } from '../../../src/entry/react.ts'
 import { useProblems, useSession } from '../../../src/entry/session-react.ts'
 import { useTeams } from '../../../src/entry/teams-react.ts'
-import { job, model } from '../../nodejs/model/plumbers.ts'
+import { job, model } from '../../nodejs/app/model/plumbers.ts'
 
 function Jobs() {
   const { session } = useSession()

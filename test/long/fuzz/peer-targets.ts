@@ -9,7 +9,7 @@ import { isReply, readMessage, type Message } from '../../../src/dynamo/protocol
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { ada, ben, cyd } from '../../setup/cast.ts'
 import { bytesOf, messagesByType } from '../../setup/message-arbitraries.ts'
-import { guardedCluster, type GuardedCluster } from '../../simulated/scenarios/authority.ts'
+import { guardedCluster, type GuardedCluster } from '../../simulated/authority.ts'
 import type { Target } from './fuzz.ts'
 import { mutate, pick } from './mutate.ts'
 import { some } from './samples.ts'

@@ -1,5 +1,5 @@
 /**
- * The metrics port, `top` and `repair` of one real process. `scenarios/operating.test.ts` has rings
+ * The metrics port, `top` and `repair` of one real process. `simulated/store/operating.test.ts` has rings
  * and faults.
  */
 import { once } from 'node:events'

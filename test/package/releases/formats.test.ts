@@ -91,7 +91,7 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
 
 /**
  * What 817c4ac reads of the entries. It keeps the note on the latest attempts without reading it,
- * as `test/unit/store/data-types/released-pages.test.ts` shows. And a value that equals its default
+ * as `test/unit/store/crdt/released-pages.test.ts` shows. And a value that equals its default
  * is now stored with the time 0, which is a time like any other to that release.
  */
 function asReadInFormat2(entries: Stored['entries']): Stored['entries'] {

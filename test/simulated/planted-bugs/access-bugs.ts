@@ -1,10 +1,10 @@
 /** Planted bugs of what a grant covers, of taking it back, and of quotas. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const cutoffs = 'simulated/scenarios/cutoffs.test.ts'
-const hostile = 'simulated/scenarios/hostile-client.test.ts'
-const scope = 'simulated/scenarios/grant-scope.test.ts'
-const quotas = 'simulated/scenarios/quotas.test.ts'
+const cutoffs = 'simulated/dynamo/cutoffs.test.ts'
+const hostile = 'simulated/dynamo/hostile-client.test.ts'
+const scope = 'simulated/dynamo/grant-scope.test.ts'
+const quotas = 'simulated/dynamo/quotas.test.ts'
 
 export const accessBugs: readonly PlantedBug[] = [
   {
@@ -13,7 +13,7 @@ export const accessBugs: readonly PlantedBug[] = [
     file: 'store/engine/access/ticket-holder.ts',
     find: 'if (mayKeep) this.#pauseMs = 0',
     replace: 'if (mayKeep) this.#pauseMs = 500',
-    foundBy: 'simulated/scenarios/tab-tickets.test.ts'
+    foundBy: 'simulated/store/tab-tickets.test.ts'
   },
   {
     name: 'room-grant-covers-keys',

@@ -1,8 +1,8 @@
 /** The planted bugs of batches, of the order of awaited writes, and of `until: 'saved here'`. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/scenarios/batches.test.ts'
-const tableTest = 'unit/bindings/tanstack.test.ts'
+const foundBy = 'simulated/store/batches.test.ts'
+const tableTest = 'unit/integrations/tanstack.test.ts'
 const outbox = 'store/sync/outbox/outbox.ts'
 const failedWrites = 'store/sync/outbox/failed-writes.ts'
 const sender = 'store/sync/outbox/sender.ts'
@@ -83,7 +83,7 @@ export const batchBugs: readonly PlantedBug[] = [
     file: 'store/engine/driver/protocol.ts',
     find: 'with(owner) >= turnsSince',
     replace: 'with(owner) >= turnsSince + 1',
-    foundBy: 'simulated/scenarios/backlog-order.test.ts'
+    foundBy: 'simulated/store/backlog-order.test.ts'
   },
   {
     name: 'one-list-goes-in-single-file',
@@ -197,6 +197,6 @@ export const batchBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/callers.ts',
     find: "options.until === 'saved here' ? 0",
     replace: "options.until === 'saved here' ? 1000",
-    foundBy: 'simulated/scenarios/saved-here.test.ts'
+    foundBy: 'simulated/store/saved-here.test.ts'
   }
 ]

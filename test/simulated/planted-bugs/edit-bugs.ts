@@ -1,8 +1,8 @@
 /** Planted bugs in how a tab makes and shows an edit. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const attempts = 'unit/store/data-types/attempts.test.ts'
-const requestIds = 'simulated/scenarios/request-ids.test.ts'
+const attempts = 'unit/store/crdt/attempts.test.ts'
+const requestIds = 'simulated/dynamo/request-ids.test.ts'
 
 export const editBugs: readonly PlantedBug[] = [
   {
@@ -11,7 +11,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/editor.ts',
     find: 'shown.isKnown && shown.isEditable &&',
     replace: 'shown.isKnown &&',
-    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+    foundBy: 'simulated/store/edits-at-once.test.ts'
   },
   {
     name: 'typing-waits-for-a-put',
@@ -19,7 +19,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/editor.ts',
     find: 'if (isBuiltOn) this.#edits',
     replace: 'if (false) this.#edits',
-    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+    foundBy: 'simulated/store/edits-at-once.test.ts'
   },
   {
     name: 'undo-counts-anew',
@@ -27,7 +27,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/crdt/known-counts.ts',
     find: "name === '#' && old === undefined",
     replace: 'false',
-    foundBy: 'simulated/scenarios/undo.test.ts'
+    foundBy: 'simulated/store/undo.test.ts'
   },
   {
     name: 'upgrade-stored-from-kept',
@@ -35,7 +35,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/formats.ts',
     find: '(isKept || held.version >= version)',
     replace: '((isKept && false) || held.version >= version)',
-    foundBy: 'simulated/scenarios/tidying.test.ts'
+    foundBy: 'simulated/store/tidying.test.ts'
   },
   {
     name: 'repetition-takes-first-dot',
@@ -51,7 +51,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/entry-write.ts',
     find: 'unseen.length ===',
     replace: 'unseen.length >=',
-    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+    foundBy: 'simulated/store/edits-at-once.test.ts'
   },
   {
     name: 'edit-outlives-its-base',
@@ -67,7 +67,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/mirror/edits.ts',
     find: 'if (behind.length > 0) await',
     replace: 'if (behind.length < 0) await',
-    foundBy: 'unit/store/mirror/mirrors.test.ts'
+    foundBy: 'unit/store/mirrors.test.ts'
   },
   {
     name: 'shown-write-waits-behind',
@@ -75,7 +75,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/edit-basis.ts',
     find: 'this.#waits.get(name)?.()',
     replace: 'this.#waits.has(name)',
-    foundBy: 'simulated/scenarios/waiting-edits.test.ts'
+    foundBy: 'simulated/store/waiting-edits.test.ts'
   },
   {
     name: 'put-beside-its-draft',
@@ -83,7 +83,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/update.ts',
     find: 'draft.onTopOf(reading.record)',
     replace: 'reading.record',
-    foundBy: 'simulated/scenarios/restored-drafts.test.ts'
+    foundBy: 'simulated/store/restored-drafts.test.ts'
   },
   {
     name: 'retired-beside-refused',
@@ -91,7 +91,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/service/direct-link.ts',
     find: 'entries.at.refused.size > 0',
     replace: 'entries.at.refused.size < 0',
-    foundBy: 'simulated/scenarios/refused-writes.test.ts'
+    foundBy: 'simulated/store/refused-writes.test.ts'
   },
   {
     name: 'repeats-add-up',

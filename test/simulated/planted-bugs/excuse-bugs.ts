@@ -5,7 +5,7 @@
  */
 import { excuses } from '../../../src/simulation/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
-import { excuses as ruleExcuses } from '../rules/rules-run.ts'
+import { excuses as ruleExcuses } from '../app/rules/rules-run.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { lineOf, type PlantedBug } from './planted-bug.ts'
 import { ruleBugs } from './rule-bugs.ts'

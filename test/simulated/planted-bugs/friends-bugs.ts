@@ -1,8 +1,8 @@
 /** Bugs of rings without servers. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const friends = 'simulated/friends/friends.test.ts'
-const defaults = 'simulated/friends/defaults.test.ts'
+const friends = 'simulated/dynamo/friends/friends.test.ts'
+const defaults = 'simulated/dynamo/friends/defaults.test.ts'
 
 export const friendsBugs: readonly PlantedBug[] = [
   {
@@ -19,7 +19,7 @@ export const friendsBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/serverless/unshared-writes.ts',
     find: 'this.missed = Number(wasDirty)',
     replace: 'this.missed = 0',
-    foundBy: 'simulated/friends/full-replication.test.ts'
+    foundBy: 'simulated/dynamo/friends/full-replication.test.ts'
   },
   {
     name: 'orphan-passes-for-received',

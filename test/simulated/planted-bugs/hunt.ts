@@ -47,11 +47,11 @@ process.disconnect()
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
     if (kind === 'day') {
-      const { runDay } = (await load('test/simulated/day/day.ts')) as { runDay: RunSeed }
+      const { runDay } = (await load('test/simulated/app/day/day.ts')) as { runDay: RunSeed }
       return (await runDay(seed)).problems
     }
     if (kind === 'rules') {
-      const { runRules } = (await load('test/simulated/rules/rules-run.ts')) as {
+      const { runRules } = (await load('test/simulated/app/rules/rules-run.ts')) as {
         runRules: RunSeed
       }
       return (await runRules(seed, given)).problems

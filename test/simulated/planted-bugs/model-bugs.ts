@@ -32,7 +32,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/delivered-writes.ts',
     find: 'receipt.isSpareCopy && isChecked &&',
     replace: 'false && isChecked &&',
-    foundBy: 'simulated/scenarios/checked-restore.test.ts'
+    foundBy: 'simulated/app/checked-restore.test.ts'
   },
   {
     name: 'rebase-claims-the-edits-of-others',
@@ -40,7 +40,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'store/crdt/store-rebase.ts',
     find: '[...onto.seen, ...own]',
     replace: '[...merged.seen, ...own]',
-    foundBy: 'simulated/scenarios/rebasing.test.ts'
+    foundBy: 'simulated/app/rebasing.test.ts'
   },
   {
     name: 'steps-are-coalesced',
@@ -48,7 +48,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'app/model/steps.ts',
     find: 'values.every(before => isAllowedFrom(before))',
     replace: 'true',
-    foundBy: 'simulated/scenarios/checked-steps.test.ts'
+    foundBy: 'simulated/app/checked-steps.test.ts'
   }
 ]
 

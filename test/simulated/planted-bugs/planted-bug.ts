@@ -1,7 +1,7 @@
 /** What the lists of planted bugs are made of. `planted-bugs.ts` joins the lists. */
 import type { checkers } from '../../../src/simulation/devices/scene.ts'
 import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
-import type { DayCheck } from '../day/scene.ts'
+import type { DayCheck } from '../app/day/scene.ts'
 import type { CheckerName } from './checker-names.ts'
 
 export interface PlantedBug {
@@ -18,7 +18,7 @@ export interface PlantedBug {
   readonly devices?: boolean
   /** True for a bug that the runs with tabs find. */
   readonly tabs?: boolean
-  /** True for a bug that the day in the life finds (`test/simulated/day`). */
+  /** True for a bug that the day in the life finds (`test/simulated/app/day`). */
   readonly day?: boolean
   /** True if only a day with teams finds it. */
   readonly teams?: boolean
@@ -28,7 +28,7 @@ export interface PlantedBug {
   readonly model?: boolean
   /** True if only a day with a history and a hook finds it. */
   readonly hooks?: boolean
-  /** True for a bug that the runs with rules find (`test/simulated/rules`). */
+  /** True for a bug that the runs with rules find (`test/simulated/app/rules`). */
   readonly rules?: boolean
   /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
   readonly faults?: readonly FaultKind[]

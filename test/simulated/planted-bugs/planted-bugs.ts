@@ -3,7 +3,7 @@
  * code that now has the same job. A bug that the simulator no longer finds shows a hole in its
  * workload, its faults or its checkers.
  *
- * Some bugs are left to `test/simulated/scenarios`, because few seeds reach them: a hint counts
+ * Some bugs are left to `test/simulated/dynamo`, because few seeds reach them: a hint counts
  * although its write failed; one damaged row causes the loss of others; a copy whose actor was
  * truncated restarts its counter; epochs are leased twice.
  */
@@ -51,7 +51,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/upgrades.ts',
     find: 'if (upgrades.length < 2) return store',
     replace: 'if (upgrades.length < 99) return store',
-    foundBy: 'simulated/scenarios/merges.test.ts'
+    foundBy: 'simulated/store/merges.test.ts'
   },
   {
     name: 'upgrade-undoes-removal',
@@ -59,7 +59,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/merge.ts',
     find: '< removedAt',
     replace: '< removedAt * 0',
-    foundBy: 'unit/store/data-types/upgrades.test.ts'
+    foundBy: 'unit/store/crdt/upgrades.test.ts'
   },
   {
     name: 'remover-counts-inside-entry',
@@ -67,7 +67,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/merge.ts',
     find: 'removedInside(node, upgraders) ?? seen',
     replace: 'seen',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'recounted-key-replaces-count',
@@ -75,7 +75,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/actors.ts',
     find: 'traceOf(state.actor) === state.trace',
     replace: 'traceOf(state.actor) <= state.trace',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'merged-edits-inseparable',
@@ -83,7 +83,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/merge.ts',
     find: 'edits.length < 2 ||',
     replace: 'edits.length < 999 ||',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'put-skips-unchanged',
@@ -91,7 +91,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/data-types.ts',
     find: "!isChanged && !edit.isNew && edit.kind !== 'put'",
     replace: '!isChanged && !edit.isNew',
-    foundBy: 'simulated/scenarios/merges.test.ts'
+    foundBy: 'simulated/store/merges.test.ts'
   },
   {
     name: 'actor-goes-on-blindly',
@@ -99,7 +99,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/actors.ts',
     find: 'seen.get(actor) !== counter',
     replace: 'counter < 0',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'retired-while-offline',
@@ -107,7 +107,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/formats.ts',
     find: 'encodeStore(siblings.every(isAtOwners)',
     replace: 'encodeStore(siblings.every(() => isAtOwners)',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'summed-counts-stay',
@@ -115,7 +115,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/retirement.ts',
     find: '!isSummed(periods[index] as StartTimes)',
     replace: 'index >= 0 || !isSummed',
-    foundBy: 'unit/store/data-types/histories.test.ts'
+    foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
     name: 'overdue-value-shown',
@@ -123,7 +123,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'if (!siblings.some(isOverdue)) return record',
     replace: 'if (siblings.length > 0) return record',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   {
     name: 'renewal-taken-for-new',
@@ -131,7 +131,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'name === undefined',
     replace: 'name === undefined || wallTime > 0',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   {
     name: 'delete-taken-for-renewal',
@@ -139,7 +139,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'generation <= dueGeneration ||',
     replace: 'generation >= 0 ||',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   {
     name: 'own-clock-trusted',
@@ -147,7 +147,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'return this.#leadMs ?? 0',
     replace: 'return 0',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   // The feed of a list.
   {
@@ -156,7 +156,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-sums.ts',
     find: 'record === undefined ? 0 : hashOf(key, recordHashBytes(record))',
     replace: 'checkOf(key, record)',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-match-undated',
@@ -164,7 +164,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'atMs <= state.atMs + time.graceMs / 2',
     replace: 'atMs + time.graceMs > 0',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-of-a-passing-owner',
@@ -172,7 +172,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/standing.ts',
     find: '!stays(routing.self) &&',
     replace: '!stays(routing.self) && routing.isJoining(routing.self) &&',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-break-unnoticed',
@@ -180,7 +180,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'Math.max(log.head.sinceMs, this.#unbroken.sinceMs)',
     replace: 'log.head.sinceMs',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-goes-back-unsaid',
@@ -188,7 +188,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/follower.ts',
     find: '      yield* this.#hand({})\n    }\n    this.#isFromNow',
     replace: '    }\n    this.#isFromNow',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-resets-unsaid',
@@ -196,7 +196,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/feed/list-feed.ts',
     find: 'reset && this.#lastPage.cursor.length > 0',
     replace: 'reset && this.#lastPage.cursor.length < 0',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-log-read-too-far',
@@ -204,7 +204,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'number: logs.durable }',
     replace: 'number: logs.durable + 1000 }',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-reports-reaps',
@@ -212,7 +212,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'if (after !== undefined) this.parts.livePages.changed(log, key, after)',
     replace: 'this.parts.livePages.changed(log, key, after ?? (before as StoredRecord))',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-loss-as-reap',
@@ -220,7 +220,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'before !== undefined && !isDeleted(before)',
     replace: 'before !== undefined && !isDeleted(before) && before.siblings.length < 0',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-reset-with-tombstones',
@@ -228,7 +228,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: '({ record }) => !isDeleted(record)',
     replace: '({ record }) => !isDeleted(record) || record.siblings.length > 0',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-grant-not-checked',
@@ -236,7 +236,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/live-pages.ts',
     find: ' || !this.parts.rights.mayList(peer, prefix)',
     replace: '',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
     name: 'feed-gap-unseen',
@@ -244,7 +244,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/follower.ts',
     find: ' || live.after > version',
     replace: '',
-    foundBy: 'simulated/scenarios/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed.test.ts'
   },
   // Members that lie.
   {
@@ -310,7 +310,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'this.#mergeAgain()\n    return this.#firstMissing()',
     replace:
       'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
-    foundBy: 'simulated/scenarios/digest-reads.test.ts'
+    foundBy: 'simulated/dynamo/digest-reads.test.ts'
   },
   {
     name: 'any-incarnation-taken',
@@ -356,7 +356,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'deltaOf(record, seen, written)',
     replace: 'deltaOf(record, { ...seen, writes: [] }, written)',
-    foundBy: 'simulated/scenarios/repeated-requests.test.ts'
+    foundBy: 'simulated/dynamo/repeated-requests.test.ts'
   },
   {
     name: 'merge-revives-superseded',
@@ -496,7 +496,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/engine/driver/driver.ts',
     find: 'goneCodes.has(error.code)',
     replace: "goneCodes.has(error.code) && error.code === 'ERR_STORE_LOCKED'",
-    foundBy: 'simulated/scenarios/settling.test.ts'
+    foundBy: 'simulated/dynamo/settling.test.ts'
   },
   {
     name: 'failed-write-stays',
@@ -555,7 +555,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'if (this.#forwards.get(name) === true) return',
     replace: '',
-    foundBy: 'simulated/scenarios/coordination.test.ts'
+    foundBy: 'simulated/dynamo/coordination.test.ts'
   },
   {
     name: 'empty-fallback-answers',
@@ -563,7 +563,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (countedIn(serving) === 0 && !isHeld) return false',
     replace: '',
-    foundBy: 'simulated/scenarios/read-repair.test.ts'
+    foundBy: 'simulated/dynamo/read-repair.test.ts'
   },
   {
     name: 'read-by-one-ring',
@@ -571,7 +571,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
     replace: 'if (hasQuorum(next)) return true',
-    foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
+    foundBy: 'simulated/dynamo/reads-while-moving.test.ts'
   },
   {
     name: 'write-by-one-ring',
@@ -579,7 +579,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: '(\n      acknowledged.length >= needed &&\n      isHeldIn(rings.next) &&\n      (rings.serving === rings.next || isHeldIn(rings.serving))\n    )',
     replace: 'acknowledged.length >= needed && isHeldIn(rings.next)',
-    foundBy: 'simulated/scenarios/writes-while-joining.test.ts'
+    foundBy: 'simulated/dynamo/writes-while-joining.test.ts'
   },
   {
     name: 'newcomer-vouches',
@@ -587,7 +587,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
     replace: 'false',
-    foundBy: 'simulated/scenarios/lost-copies.test.ts'
+    foundBy: 'simulated/dynamo/lost-copies.test.ts'
   },
   // Repairs.
   {
@@ -597,7 +597,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "if (!isSettled) this.parts.gaps.doubtAll('restart')",
     replace:
       "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
-    foundBy: 'simulated/scenarios/reads-while-moving.test.ts'
+    foundBy: 'simulated/dynamo/reads-while-moving.test.ts'
   },
   {
     name: 'reads-repair-nothing',
@@ -627,7 +627,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'sender.give(peer, lasting)',
     replace: 'sender.give(peer, [])',
-    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
   },
   {
     name: 'comparisons-never-begin',
@@ -635,7 +635,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'peer === undefined || !index.isComplete',
     replace: 'peer === undefined || index.isComplete',
-    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
   },
   {
     name: 'compares-once',
@@ -644,7 +644,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
     replace: 'found.lacking',
-    foundBy: 'simulated/scenarios/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
   },
   {
     name: 'trie-misses-writes',
@@ -666,7 +666,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/partition/comparison-server.ts',
     find: ': ring === routing.ring().digest)',
     replace: ": ring !== '')",
-    foundBy: 'simulated/scenarios/membership-disagreement.test.ts'
+    foundBy: 'simulated/dynamo/membership-disagreement.test.ts'
   },
   {
     name: 'trie-keeps-old-sums',
@@ -691,7 +691,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'new Set(reply.stored)',
     replace: 'new Set(entries.keys())',
-    foundBy: 'simulated/scenarios/hints.test.ts'
+    foundBy: 'simulated/dynamo/hints.test.ts'
   },
   {
     name: 'hint-gone-though-copy-changed',
@@ -699,7 +699,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: ' || recordHash(row.record) !== recordHash(delivered)',
     replace: '',
-    foundBy: 'simulated/scenarios/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/late-messages.test.ts'
   },
   {
     name: 'hint-lost-when-deletion-fails',
@@ -714,7 +714,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'isInCharge(routing, key) || this.holds(key)',
     replace: 'isInCharge(routing, key)',
-    foundBy: 'simulated/scenarios/hints.test.ts'
+    foundBy: 'simulated/dynamo/hints.test.ts'
   },
   {
     name: 'hint-counts-twice',
@@ -752,7 +752,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'isFallback || routing.isClosed() ? others :',
     replace:
       'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
-    foundBy: 'simulated/scenarios/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/last-copies.test.ts'
   },
   {
     name: 'kept-by-non-owner',
@@ -760,7 +760,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/receiver.ts',
     find: "if (!routing.ring().isOwner(routing.self, partition)) return done('refused')",
     replace: 'void [routing, partition]',
-    foundBy: 'simulated/scenarios/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/late-messages.test.ts'
   },
   {
     name: 'stand-in-gets-no-hint',
@@ -768,7 +768,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' hintFor,',
     replace: ' hintFor: [],',
-    foundBy: 'simulated/scenarios/hints.test.ts'
+    foundBy: 'simulated/dynamo/hints.test.ts'
   },
   {
     name: 'replica-kept-by-non-owner',
@@ -776,7 +776,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
     replace: 'return undefined',
-    foundBy: 'simulated/scenarios/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/late-messages.test.ts'
   },
 
   // Ring changes.
@@ -794,7 +794,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'keep)).includes(false))\n     ',
     replace: 'keep)).length < 0)',
-    foundBy: 'simulated/scenarios/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/last-copies.test.ts'
   },
   {
     name: 'heirs-noted-late',
@@ -803,7 +803,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/peer/service/lifecycle.ts',
     find: 'depart(this.run, heirs)',
     replace: 'depart(this.run, heirs.slice(0, 0))',
-    foundBy: 'simulated/scenarios/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/last-copies.test.ts'
   },
   {
     name: 'refused-copy-counts-as-given',
@@ -811,7 +811,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'stored.has(index) ? []',
     replace: 'stored.size >= 0 * index ? []',
-    foundBy: 'simulated/scenarios/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/deliveries.test.ts'
   },
   {
     name: 'confirmed-while-under-way',
@@ -819,7 +819,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/sender.ts',
     find: 'yield* this.#delivery.ended()',
     replace: '',
-    foundBy: 'simulated/scenarios/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/deliveries.test.ts'
   },
   {
     name: 'hurries-despite-requests',
@@ -827,7 +827,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'admission.isQuiet &&',
     replace: 'admission.recordsPerSecond > 0 &&',
-    foundBy: 'simulated/scenarios/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/deliveries.test.ts'
   },
   {
     name: 'newcomers-get-nothing',
@@ -878,7 +878,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/absence/absence.ts',
     find: "with them.\n    if (this.parts.membership.status === 'left') return",
     replace: 'with them.',
-    foundBy: 'simulated/scenarios/last-word.test.ts'
+    foundBy: 'simulated/dynamo/last-word.test.ts'
   },
   {
     name: 'never-left',
@@ -893,7 +893,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/absence/departure.ts',
     find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
     replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))',
-    foundBy: 'simulated/scenarios/hints.test.ts'
+    foundBy: 'simulated/dynamo/hints.test.ts'
   },
   {
     name: 'left-unheard',
@@ -908,7 +908,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/membership.ts',
     find: 'if (!this.#keeper.isAllKept) return',
     replace: '',
-    foundBy: 'simulated/scenarios/last-word.test.ts'
+    foundBy: 'simulated/dynamo/last-word.test.ts'
   },
   {
     name: 'left-without-heirs',
@@ -1021,7 +1021,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/damaged-rows.ts',
     find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
     replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
-    foundBy: 'simulated/scenarios/damaged-rows.test.ts'
+    foundBy: 'simulated/dynamo/damaged-rows.test.ts'
   },
   {
     name: 'sum-written-over-its-mark',
@@ -1046,7 +1046,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/update.ts',
     find: 'if (isStoreError(error)) return written',
     replace: 'if (!isStoreError(error)) return written',
-    foundBy: 'simulated/scenarios/callers-habits.test.ts'
+    foundBy: 'simulated/store/callers-habits.test.ts'
   },
   {
     name: 'watch-takes-back',
@@ -1055,7 +1055,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
     replace:
       "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
-    foundBy: 'simulated/scenarios/watching.test.ts'
+    foundBy: 'simulated/store/watching.test.ts'
   },
 
   // Lists.
@@ -1065,7 +1065,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/watch/watched-items.ts',
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return isRecent && protocol.hasHint(key)',
-    foundBy: 'simulated/scenarios/watching.test.ts'
+    foundBy: 'simulated/store/watching.test.ts'
   },
   {
     name: 'replica-is-always-old',
@@ -1073,7 +1073,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/stored-view.ts',
     find: '(ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),',
     replace: '(ms, { wallTime }) => Math.min(ms, wallTimeMs(wallTime)),',
-    foundBy: 'simulated/scenarios/watching.test.ts'
+    foundBy: 'simulated/store/watching.test.ts'
   },
   {
     name: 'late-digest-repairs-nothing',
@@ -1081,7 +1081,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'this.fetchesValues() ? undefined : this.finish()',
     replace: 'this.finish()',
-    foundBy: 'simulated/scenarios/digest-reads.test.ts'
+    foundBy: 'simulated/dynamo/digest-reads.test.ts'
   },
   {
     name: 'page-has-one-copy',
@@ -1112,7 +1112,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/stored-view.ts',
     find: 'items.length > 0 || hasWritten',
     replace: 'items.length >= 0 || hasWritten',
-    foundBy: 'simulated/scenarios/offline-lists.test.ts'
+    foundBy: 'simulated/store/offline-lists.test.ts'
   },
   {
     name: 'stale-replica-trusted',
@@ -1120,7 +1120,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/local-view.ts',
     find: 'if (isInReplica && record',
     replace: 'if (record',
-    foundBy: 'simulated/scenarios/offline-lists.test.ts'
+    foundBy: 'simulated/store/offline-lists.test.ts'
   },
   {
     name: 'deletes-pile-up',
@@ -1128,7 +1128,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'dots.length < tombstoneSiblingsMax',
     replace: 'dots.length >= 0',
-    foundBy: 'simulated/scenarios/callers-habits.test.ts'
+    foundBy: 'simulated/store/callers-habits.test.ts'
   },
   {
     name: 'late-replies-not-measured',
@@ -1136,6 +1136,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/reply-times.ts',
     find: 'this.#givenUp.set(id, sentAtMs)',
     replace: 'void id',
-    foundBy: 'simulated/scenarios/slow-links.test.ts'
+    foundBy: 'simulated/dynamo/slow-links.test.ts'
   }
 ]

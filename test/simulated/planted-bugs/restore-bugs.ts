@@ -1,7 +1,7 @@
 /** Planted bugs in what a lost machine or a restore must not take. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/scenarios/after-a-restore.test.ts'
+const foundBy = 'simulated/app/after-a-restore.test.ts'
 
 export const restoreBugs: readonly PlantedBug[] = [
   {
@@ -40,7 +40,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'app/actions/action-run.ts',
     find: 'await backedUp(parts.peer)',
     replace: '',
-    foundBy: 'simulated/rules/backed-up.test.ts'
+    foundBy: 'simulated/app/rules/backed-up.test.ts'
   },
   {
     name: 'answer-does-not-wait-for-the-bucket',
@@ -48,7 +48,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'app/actions/action-run.ts',
     find: 'await backedUp(peer)',
     replace: '',
-    foundBy: 'simulated/rules/backed-up.test.ts'
+    foundBy: 'simulated/app/rules/backed-up.test.ts'
   },
   {
     name: 'spare-copies-are-not-checked',
@@ -88,7 +88,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/entry.ts',
     find: 'lasts.length > 0',
     replace: 'lasts.length < 0',
-    foundBy: 'simulated/scenarios/resent-order.test.ts'
+    foundBy: 'simulated/app/resent-order.test.ts'
   },
   {
     name: 'resent-write-forgets-its-dot',
@@ -96,6 +96,6 @@ export const restoreBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/delivered-writes.ts',
     find: 'entry.nameFormerDot(receipt.dot)',
     replace: '',
-    foundBy: 'simulated/scenarios/resent-order.test.ts'
+    foundBy: 'simulated/app/resent-order.test.ts'
   }
 ]

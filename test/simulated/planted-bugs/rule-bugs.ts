@@ -1,11 +1,11 @@
 /** The planted bugs of `agree`, of actions and of derived lists. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/rules/rules.test.ts'
-const foundByTrap = 'simulated/rules/traps.test.ts'
-const foundByOnce = 'simulated/rules/once.test.ts'
-const foundByKeeping = 'simulated/rules/keeping.test.ts'
-const foundByMishap = 'simulated/rules/mishaps.test.ts'
+const foundBy = 'simulated/app/rules/rules.test.ts'
+const foundByTrap = 'simulated/app/rules/traps.test.ts'
+const foundByOnce = 'simulated/app/rules/once.test.ts'
+const foundByKeeping = 'simulated/app/rules/keeping.test.ts'
+const foundByMishap = 'simulated/app/rules/mishaps.test.ts'
 
 export const ruleBugs: readonly PlantedBug[] = [
   {
@@ -14,7 +14,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/actions/inbox-value.ts',
     find: 'held?.length === 0',
     replace: 'held?.length === -1',
-    foundBy: 'simulated/rules/order.test.ts'
+    foundBy: 'simulated/app/rules/order.test.ts'
   },
   {
     name: 'unchanged-update-has-no-record',
@@ -22,7 +22,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/actions/steps.ts',
     find: '(await write()) === undefined',
     replace: '(await write()) === null',
-    foundBy: 'simulated/rules/once.test.ts'
+    foundBy: 'simulated/app/rules/once.test.ts'
   },
   {
     name: 'agree-ignores-higher-promise',
@@ -46,7 +46,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'integrations/better-auth/tables.ts',
     find: 'id !== row.id && hasThem((await other.fence())?.row)',
     replace: 'id > row.id && hasThem((await other.read())?.row)',
-    foundBy: 'simulated/accounts/accounts.test.ts'
+    foundBy: 'simulated/integrations/better-auth/accounts.test.ts'
   },
   {
     name: 'deleted-row-has-no-ballot',
@@ -54,7 +54,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'integrations/better-auth/register.ts',
     find: 'if (expiresAt !== undefined) return []',
     replace: 'if (expiresAt !== 0) return []',
-    foundBy: 'nodejs/accounts/late-writes.test.ts'
+    foundBy: 'nodejs/integrations/better-auth/late-writes.test.ts'
   },
   {
     name: 'one-clock-expires',
@@ -62,7 +62,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'leadMs < toleranceMs ? wallMs : wallMs - leadMs',
     replace: 'wallMs + 0 * leadMs',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   {
     name: 'refused-row-keeps-the-old-one',
@@ -70,7 +70,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/derive/deriver.ts',
     find: 'if (instead === undefined) wanted.delete(id)',
     replace: 'if (instead === undefined) return',
-    foundBy: 'unit/bindings/derive.test.ts'
+    foundBy: 'unit/app/derive.test.ts'
   },
   {
     name: 'agree-counts-fallbacks',
@@ -175,7 +175,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/actions/answers.ts',
     find: 'value.changed.length === 0',
     replace: 'value.changed.length >= 0',
-    foundBy: 'simulated/rules/order.test.ts'
+    foundBy: 'simulated/app/rules/order.test.ts'
   },
   {
     name: 'action-applied-by-new-name',
@@ -231,7 +231,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'store/support/action-keys.ts',
     find: 'sender], exact: true, read',
     replace: 'sender], read',
-    foundBy: 'unit/bindings/actions.test.ts'
+    foundBy: 'unit/app/actions.test.ts'
   },
   {
     name: 'action-mail-key-changes',
@@ -311,6 +311,6 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/derive/deriver.ts',
     find: 'for (const id of ids) this.#doubt(group, id)',
     replace: 'void ids',
-    foundBy: 'unit/bindings/derive.test.ts'
+    foundBy: 'unit/app/derive.test.ts'
   }
 ]

@@ -26,7 +26,7 @@ import {
   firstSeedWithRules,
   firstSeedWithStream,
   firstSeedWithTeams
-} from '../day/scene.ts'
+} from '../app/day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
 import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'

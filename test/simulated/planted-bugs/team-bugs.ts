@@ -16,7 +16,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'store/peer/operations/earlier-tickets.ts',
     find: 'atMs > 0) driver',
     replace: 'atMs < 0) driver',
-    foundBy: 'nodejs/teams/crashes.test.ts'
+    foundBy: 'nodejs/app/teams/crashes.test.ts'
   },
   {
     name: 'ending-is-not-checked',
@@ -65,7 +65,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'app/teams/team-server.ts',
     find: 'restoredMs > 0 ?',
     replace: 'restoredMs < 0 ?',
-    foundBy: 'nodejs/teams/crashes.test.ts'
+    foundBy: 'nodejs/app/teams/crashes.test.ts'
   },
   {
     name: 'login-forgets-the-generation',
@@ -81,7 +81,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'app/members/unsettled.ts',
     find: 'memberships.settleAll(team)',
     replace: 'Promise.resolve(void team)',
-    foundBy: 'simulated/bindings/teams.test.ts'
+    foundBy: 'simulated/app/teams.test.ts'
   },
   {
     name: 'loss-skips-the-own-list',
@@ -97,7 +97,7 @@ const bugs: readonly PlantedBug[] = [
     file: 'app/teams/team-server.ts',
     find: "['ERR_QUOTA', 'ERR_MAX_KEYS']",
     replace: "['ERR_MAX_KEYS']",
-    foundBy: 'simulated/bindings/teams.test.ts'
+    foundBy: 'simulated/app/teams.test.ts'
   }
 ]
 

@@ -1,7 +1,7 @@
 /** The planted bugs of shared text. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/bindings/yjs-under-faults.test.ts'
+const foundBy = 'simulated/integrations/yjs-under-faults.test.ts'
 
 export const textBugs: readonly PlantedBug[] = [
   {
@@ -51,7 +51,7 @@ export const textBugs: readonly PlantedBug[] = [
     file: 'integrations/yjs/edits.ts',
     find: 'isDocWhole && listing.isListed &&',
     replace: 'isDocWhole && listing.isDeleted &&',
-    foundBy: 'simulated/bindings/yjs.test.ts'
+    foundBy: 'simulated/integrations/yjs.test.ts'
   },
   {
     name: 'stranded-edit-not-told',
@@ -67,7 +67,7 @@ export const textBugs: readonly PlantedBug[] = [
     file: 'integrations/yjs/edits.ts',
     find: 'listing.renewInTurn()',
     replace: 'listing.renew()',
-    foundBy: 'simulated/bindings/yjs.test.ts'
+    foundBy: 'simulated/integrations/yjs.test.ts'
   },
   {
     name: 'an-item-for-each-letter',

@@ -1,12 +1,12 @@
 /** The planted bugs of a device's confirmed state, and of the watches that keep it up to date. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/scenarios/local-view.test.ts'
+const foundBy = 'simulated/store/local-view.test.ts'
 const onDisk = 'nodejs/store/kept-copies.test.ts'
 
-const keepingOffline = 'simulated/scenarios/keeping-offline.test.ts'
-const wholeLists = 'simulated/scenarios/whole-lists.test.ts'
-const rendered = 'simulated/bindings/rendered.test.ts'
+const keepingOffline = 'simulated/store/keeping-offline.test.ts'
+const wholeLists = 'simulated/store/whole-lists.test.ts'
+const rendered = 'simulated/app/rendered.test.ts'
 
 export const viewBugs: readonly PlantedBug[] = [
   {
@@ -15,7 +15,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/acknowledgements.ts',
     find: 'if (!isRepetition) this.#steps.confirm(',
     replace: 'if (!isRepetition && !this.#parts.options.durable) this.#steps.confirm(',
-    foundBy: 'simulated/scenarios/watching.test.ts'
+    foundBy: 'simulated/store/watching.test.ts'
   },
   {
     name: 'rendered-write-outranks-delete',
@@ -167,7 +167,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
-    foundBy: 'simulated/scenarios/expiry.test.ts'
+    foundBy: 'simulated/store/expiry.test.ts'
   },
   {
     name: 'overdue-stays-live',
@@ -216,7 +216,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/local-view.ts',
     find: 'const confirmed = inMemory ?? answer',
     replace: 'const confirmed = this.#inMemory(key) ?? (inMemory && answer) ?? answer',
-    foundBy: 'simulated/scenarios/edits-at-once.test.ts'
+    foundBy: 'simulated/store/edits-at-once.test.ts'
   },
   {
     name: 'hidden-value-shows-again',
@@ -264,7 +264,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: 'if (logs.countAwaited(this.#put.key)) return none',
     replace: 'logs.countAwaited(this.#put.key)',
-    foundBy: 'simulated/scenarios/teammates.test.ts'
+    foundBy: 'simulated/store/teammates.test.ts'
   },
   {
     name: 'engine-overtakes-first-rows',

@@ -1,0 +1,133 @@
+/** Histories, hooks and derived lists of `startServer`, with the commands, HTTP and a further server. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { derive } from '../../../../src/entry/derive.ts'
+import { httpHandler } from '../../../../src/entry/http.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  startServer,
+  text,
+  type ServerOptions
+} from '../../../../src/entry/server.ts'
+import { serveTeams } from '../../../../src/entry/teams-server.ts'
+import { collectionsOf, historyOf, ownId } from '../../../../src/entry/teams.ts'
+import { startPeer, temporaryFolder } from '../../../setup/peers.ts'
+import { RunningPeer, runProcess } from '../../../setup/program-process.ts'
+import { eventually, until } from '../../../setup/until.ts'
+import { commands } from '../../cli/operator/book.ts'
+import { smallRing } from '../server/app.ts'
+import { boiler, model } from './firm.ts'
+
+type Options = Partial<ServerOptions<void, typeof model>>
+const cluster = 'firm'
+const withModel = ['--model', join(import.meta.dirname, 'firm.ts')]
+
+async function firm(options: Options = {}) {
+  const data = join(await temporaryFolder(), 'data')
+  const all = {
+    cluster,
+    data,
+    model,
+    startAnew: true,
+    peer: smallRing,
+    login: () => ({ user: 'ben' })
+  }
+  const reload = (changed: Options) => startServer({ ...all, ...changed })
+  const mesh = await reload(options)
+  onTestFinished(mesh.stop)
+  await mesh.teams.found('ada', 'Plumbers', { id: 'firm' })
+  await mesh.teams.add('firm', 'ben', 'technician')
+  const { team, user } = collectionsOf(mesh.peer, model)
+  return { mesh, data, reload, ...team('firm'), ...user('ben') }
+}
+
+test('an import, HTTP, a put and an undo each have their name, and the undo keeps the history', async () => {
+  const { mesh, data, jobs } = await firm()
+  const { run, ok, folder } = commands(await temporaryFolder(), ['--data', data])
+  await writeFile(join(folder, 'rows.json'), JSON.stringify([{ id: '1', ...boiler }]))
+  await ok('import', 'rows.json', '--list', jobs.list, ...withModel)
+  await run(['backup', 'night.tar.gz'])
+  const url = 'http://localhost/collections/jobs/entries/1?group=firm'
+  const handle = httpHandler(mesh.peer, { model, login: request => mesh.login(request) })
+  await handle(new Request(url, { method: 'PATCH', body: '{"status":"done"}' }))
+  await run(['put', '["jobs:firm","1"]', '--value', '{"status":"lost"}', ...withModel])
+  await ok('undo', 'night.tar.gz', '--team', 'firm', '--yes', ...withModel)
+  await eventually(async () =>
+    expect(await historyOf(jobs, '1').lines()).toMatchObject([
+      { via: 'undo', after: { status: 'open' } },
+      { via: 'command' },
+      { via: 'http', user: 'ben' },
+      { via: 'import' }
+    ])
+  )
+})
+
+test('erasing a user takes the histories of his private and his own entries', async () => {
+  const { mesh, jobs, drafts } = await firm()
+  const own = ownId('ben')
+  await Promise.all([jobs.put('1', boiler), jobs.put(own, boiler), drafts.put('1', 'Dear Ada')])
+  const histories = [historyOf(jobs, '1'), historyOf(jobs, own), historyOf(drafts, '1')]
+  const counts = () => Promise.all(histories.map(async each => (await each.lines()).length))
+  await eventually(async () => expect(await counts()).toEqual([1, 1, 1]))
+  expect(await mesh.users.erase('ben', { entries: true })).toMatchObject({
+    privateEntries: 1,
+    ownEntries: 1
+  })
+  await until(() => mesh.jobs.metrics()['jobs.waiting'] === 0)
+  expect(await counts()).toEqual([1, 0, 0])
+})
+
+test('a reload replaces hooks and derived lists, and clears the list of a user without rows', async () => {
+  const calls: string[] = []
+  const version = (user: string): Options => ({
+    onChange: { jobs: ({ id }) => calls.push(`${user} ${id}`) },
+    derived: { myJobs: { from: 'jobs', rows: ({ status }) => [{ user, value: status }] } }
+  })
+  const { mesh, jobs, myJobs, reload } = await firm(version('ben'))
+  await jobs.put('1', boiler)
+  await until(async () => calls.length === 1 && (await myJobs.keys()).length === 1)
+  await reload(version('ada'))
+  await jobs.put('2', boiler)
+  await until(async () => calls.length > 1 && (await myJobs.keys()).length === 0)
+  expect(calls).toEqual(['ben 1', 'ada 2'])
+
+  const lists = { from: jobs, into: mesh.peer.collection('copies', { of: text() }) }
+  const old = derive(mesh.peer, { ...lists, rows: () => [{ value: 'old' }] })
+  await derive(mesh.peer, { ...lists, rows: () => [{ value: 'new' }] }).settled()
+  await expect(old.settled()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+})
+
+test('a server of dynamesh start notes the changes for an app server that stores nothing', async () => {
+  const [folder, key] = [await temporaryFolder(), createKey()]
+  const [data, ticket] = [join(folder, 'data'), join(folder, 'ticket')]
+  const peerId = (await runProcess(['id', '--data', data])).text.trim()
+  await writeFile(ticket, issueTicket(key, { cluster, peerId, role: 'operator' }))
+  const access = ['--cluster', cluster, '--authority', authorityOf(key), '--ticket-file', ticket]
+  const server = new RunningPeer(data, [...access, '--partitions', '64', ...withModel])
+  onTestFinished(async () => void (await server.stop()))
+  const { prices, jobs } = await firm({
+    key,
+    join: (await server.addresses()).slice(0, 1),
+    peer: { ...smallRing, listen: ['/ip4/127.0.0.1/tcp/0'] },
+    onChange: { prices: ({ collections, team }) => collections.team(team).jobs.put('1', boiler) }
+  })
+  await prices.put('valve', '3')
+  await eventually(async () =>
+    expect(await historyOf(jobs, '1').lines()).toMatchObject([{ via: 'hook', name: 'prices' }])
+  )
+})
+
+test('a back end with handlers of its own keeps histories too', async () => {
+  const peer = await startPeer()
+  serveTeams(peer, model, { renew: async () => {} })
+  const { drafts } = collectionsOf(peer, model).user('ada')
+  await drafts.put('1', 'Dear Ben')
+  await eventually(async () =>
+    expect(await historyOf(drafts, '1').lines()).toMatchObject([
+      { type: 'added', after: 'Dear Ben' }
+    ])
+  )
+})

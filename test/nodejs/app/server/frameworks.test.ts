@@ -1,0 +1,111 @@
+/** The guide's lines for `node:http`, Express, Hono and Fastify, each with a device that edits and uploads. */
+import { once } from 'node:events'
+import { symlink, writeFile } from 'node:fs/promises'
+import { createServer, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { nodejsListener } from '../../../../src/entry/http.ts'
+import type { AppServer } from '../../../../src/entry/server.ts'
+import { temporaryFolder } from '../../../setup/peers.ts'
+import { projectFolder } from '../../../setup/project.ts'
+import { readmeBlocks } from '../../../setup/readme-blocks.ts'
+import { addOne, backEnd, browserAt, countOf, delivered, listening, smallRing } from './app.ts'
+
+const login = `
+export function authenticate(request, _response, next) {
+  request.user = request.headers.cookie === 'login=none' ? undefined : { id: 'ada' }
+  next()
+}
+export const userOf = () => 'ada'`
+
+const model = `
+import { counter, text } from '${new URL('../../../../src/entry/nodejs.ts', import.meta.url).href}'
+import { defineModel } from '${new URL('../../../../src/entry/teams.ts', import.meta.url).href}'
+export const model = defineModel({
+  collections: { counts: { of: counter() }, photos: { of: text() } },
+  roles: { admin: { members: 'manage' } },
+  public: { counts: 'write', photos: 'write' }
+})`
+
+const quietPeer = `{ ...${JSON.stringify(smallRing)}, logger: { debug() {}, info() {}, warn() {} } }`
+
+/** Runs a block of the guide on a free port. */
+async function printedApp(file: string) {
+  const folder = await temporaryFolder()
+  const { text = '' } = readmeBlocks().find(block => block.file === file) ?? {}
+  const entries = new URL('../../../../src/entry/', import.meta.url).href
+  const code = text
+    .replace(/dynamesh\/(\w+)/g, `${entries}$1.ts`)
+    .replace("'data'", `${JSON.stringify(join(folder, 'data'))}, peer: ${quietPeer}`)
+    .replace('listen(3000', "listen(0, '127.0.0.1'")
+    .replace('port: 3000', "port: 0, hostname: '127.0.0.1'")
+  const files = {
+    'main.mjs': `${code}export default { mesh, server: typeof server === 'object' ? server : app.server }`,
+    'mesh.js': 'export const mesh = globalThis.printedMesh',
+    'login.js': login,
+    'model.js': model
+  }
+  for (const [name, contents] of Object.entries(files))
+    await writeFile(join(folder, name), contents)
+  await symlink(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
+  if (text.includes('./mesh.js')) vi.stubGlobal('printedMesh', (await backEnd()).mesh)
+  // Hono puts classes of its own in the place of these two, and other tests must not get them.
+  vi.stubGlobal('Request', Request).stubGlobal('Response', Response)
+  onTestFinished(() => void vi.unstubAllGlobals())
+
+  const { mesh, server } = (
+    (await import(join(folder, 'main.mjs'))) as { default: { mesh: AppServer; server: Server } }
+  ).default
+  onTestFinished(() => (server.close().closeAllConnections(), mesh.stop()))
+  if (!server.listening) await once(server, 'listening')
+  return { mesh, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
+}
+
+test('the lines for Fastify name a host, so that it makes one server', () => {
+  const { text } = readmeBlocks().find(({ file }) => file === 'server-fastify.js') ?? {}
+  expect(text).toContain("host: '127.0.0.1'")
+})
+
+test.each(['http', 'express', 'express-login', 'hono', 'fastify'])(
+  'a device edits and uploads through the lines for %s',
+  async name => {
+    const { mesh, url } = await printedApp(`server-${name}.js`)
+    const session = await (await browserAt(url))()
+
+    await addOne(session.peer)
+    const json = new Blob(['{ "is": "for no body parser" }'], { type: 'application/json' })
+    const { path } = await session.files.add('photos', json)
+    await delivered(session)
+
+    expect(await countOf(mesh.peer)).toBe(1)
+    const part = await fetch(`${url}/mesh/files/${path}`, { headers: { range: 'bytes=3-4' } })
+    expect([part.status, await part.text()]).toEqual([206, 'is'])
+  }
+)
+
+test('a visitor whom the middleware of Express does not know is not logged in', async () => {
+  const { url } = await printedApp('server-express-login.js')
+  const answer = await fetch(`${url}/mesh/session`, { headers: { cookie: 'login=none' } })
+  expect(answer.status).toBe(401)
+})
+
+test("a large file passes a framework's limit on bodies in smaller parts, without an error", async () => {
+  const onError = vi.fn()
+  const { mesh } = await backEnd({ onError })
+  // This is what SvelteKit's adapter for Node.js does with such a body.
+  const tooLarge = Object.assign(new Error('Payload Too Large'), { status: 413 })
+  const limited = (request: Request) => {
+    if (Number(request.headers.get('content-length')) <= 524_288) return mesh.handle(request, null)
+    const body = new ReadableStream({ start: controller => controller.error(tooLarge) })
+    return mesh.handle(new Request(request, { body, duplex: 'half' } as RequestInit), null)
+  }
+  const { url } = await listening(createServer(nodejsListener(limited)))
+  const session = await (await browserAt(url))()
+
+  await session.files.add('photos', new Blob([new Uint8Array(1_500_000)]))
+  await delivered(session)
+
+  expect((await mesh.files.list('photos')).files).toHaveLength(1)
+  expect(onError).not.toHaveBeenCalled()
+})

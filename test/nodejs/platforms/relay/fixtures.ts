@@ -1,0 +1,106 @@
+/** Relays, networks and bare WebSockets on loopback, which end with their test. */
+import { onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
+import { nodejsIdentity } from '../../../../src/adapters/identity/ed25519-identity.nodejs.ts'
+import type {
+  Libp2pNetwork,
+  Libp2pNetworkOptions
+} from '../../../../src/adapters/libp2p/network.ts'
+import { Credentials } from '../../../../src/adapters/libp2p/rendezvous/credentials.ts'
+import {
+  parseMessage,
+  type Registration,
+  type RelayMessage
+} from '../../../../src/adapters/libp2p/rendezvous/wire.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { startRelay, type Relay, type RelayOptions } from '../../../../src/entry/relay.ts'
+import type { Identity } from '../../../../src/dynamo/ports/identity.ts'
+import type { NetworkHandlers } from '../../../../src/dynamo/ports/network.ts'
+import { quietHandlers, testNetwork, testRandom } from '../../../setup/network-peers.ts'
+import { samplesOf } from '../../../setup/scrape.ts'
+import { until } from '../../../setup/until.ts'
+
+export const newKey = (): Identity => nodejsIdentity(testRandom.bytes(32))
+export const clusterKey: Identity = newKey()
+
+export const portOf = ({ url }: Relay): number => Number(new URL(url).port)
+
+export const sampleOf = (relay: Relay, name: string): number | undefined =>
+  samplesOf(relay.metrics())[`relay_${name}`]
+
+export async function testRelay(options: RelayOptions = {}): Promise<Relay> {
+  const relay = await startRelay({ port: 0, ...options })
+  onTestFinished(() => relay.stop())
+  return relay
+}
+
+/** It listens nowhere, as behind a NAT. */
+export async function networkAt(
+  { url }: Pick<Relay, 'url'>,
+  options: Partial<Libp2pNetworkOptions> = {},
+  handlers: Partial<NetworkHandlers> = {}
+): Promise<Libp2pNetwork> {
+  const network = testNetwork({ listen: [], relays: [url], clusterKeys: [clusterKey], ...options })
+  onTestFinished(() => network.stop())
+  await network.start({ ...quietHandlers, ...handlers })
+  return network
+}
+
+export async function meshed(...networks: readonly Libp2pNetwork[]): Promise<void> {
+  await until(() => networks.every(each => each.connections().length === networks.length - 1))
+}
+
+export interface BareOptions {
+  readonly key?: Identity
+  readonly seed?: Uint8Array
+  readonly signedUrl?: string
+  readonly headers?: Record<string, string>
+  readonly change?: (registration: Registration) => Registration
+}
+
+/** Registers, and then says only what its test says. */
+export class BarePeer {
+  readonly id: PeerId
+  readonly socket: WebSocket
+  readonly messages: RelayMessage[] = []
+
+  constructor({ url }: Relay, options: BareOptions = {}) {
+    const { key = clusterKey, seed = testRandom.bytes(32), signedUrl = url, headers } = options
+    this.id = nodejsIdentity(seed).peerId
+    this.socket = new WebSocket(url, { headers }).on('error', () => {})
+    this.socket.on('message', (data: Buffer, isBinary) => {
+      const message = isBinary ? undefined : parseMessage(data.toString())
+      if (message !== undefined) this.messages.push(message)
+      if (message?.type !== 'challenge') return
+      const registration = new Credentials(seed, [key]).registration(
+        message.nonce,
+        signedUrl,
+        false
+      )
+      this.send(options.change?.(registration) ?? registration)
+    })
+    onTestFinished(() => this.socket.terminate())
+  }
+
+  send(message: RelayMessage): void {
+    this.socket.send(JSON.stringify(message))
+  }
+
+  sendOn(circuit: number, bytes: number): void {
+    const frame = Buffer.alloc(4 + bytes)
+    frame.writeUInt32BE(circuit)
+    this.socket.send(frame)
+  }
+
+  /** The first message of one of these types, past or future. */
+  first(...types: readonly RelayMessage['type'][]): Promise<RelayMessage> {
+    return until(() => this.messages.find(({ type }) => types.includes(type)))
+  }
+}
+
+/** Resolves once the relay has registered or refused it. */
+export async function barePeer(relay: Relay, options?: BareOptions): Promise<BarePeer> {
+  const peer = new BarePeer(relay, options)
+  await peer.first('registered', 'refused')
+  return peer
+}

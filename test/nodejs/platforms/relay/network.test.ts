@@ -1,0 +1,236 @@
+/** The network of a peer that knows only relays. */
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { WebSocket, WebSocketServer } from 'ws'
+import { Credentials } from '../../../../src/adapters/libp2p/rendezvous/credentials.ts'
+import { testRandom } from '../../../setup/network-peers.ts'
+import { until } from '../../../setup/until.ts'
+import {
+  barePeer,
+  clusterKey,
+  meshed,
+  networkAt,
+  newKey,
+  portOf,
+  sampleOf,
+  testRelay
+} from './fixtures.ts'
+
+test('a circuit carries both lanes and gossip, far beyond its window', async () => {
+  const relay = await testRelay()
+  const frames: Record<string, Buffer> = {}
+  const gossip = vi.fn(() => 'accept' as const)
+  const ada = await networkAt(relay)
+  const ben = await networkAt(
+    relay,
+    {},
+    { gossip, frame: (_, lane, frame) => void (frames[lane] = Buffer.from(frame)) }
+  )
+  await meshed(ada, ben)
+  expect(ada.connections()).toMatchObject([{ peer: ben.peerId, relayed: true }])
+  for (const lane of ['request', 'bulk'] as const) {
+    const bytes = testRandom.bytes(1_000_000)
+    await until(() => ada.send(ben.peerId, lane, out => out.raw(bytes)))
+    expect((await until(() => frames[lane])).equals(bytes)).toBe(true)
+  }
+  await until(() => {
+    ada.publish(testRandom.bytes(8))
+    return gossip.mock.calls.length > 0
+  })
+})
+
+test('WebRTC replaces the circuit, and carries gossip after the relay has gone', async () => {
+  const relay = await testRelay()
+  const handlers = { gossip: vi.fn(() => 'accept' as const), disconnected: vi.fn() }
+  const ada = await networkAt(relay, { listen: ['/webrtc'] }, handlers)
+  const ben = await networkAt(relay)
+  await until(() => [ada, ben].every(each => each.connections()[0]?.transport === 'webrtc'))
+  await until(() => sampleOf(relay, 'circuits') === 0)
+  await relay.stop()
+  await until(() => {
+    ben.publish(testRandom.bytes(8))
+    return handlers.gossip.mock.calls.length > 0
+  })
+  expect(handlers.disconnected).not.toHaveBeenCalled()
+})
+
+test('two peers that dial each other at once keep their link', async () => {
+  const relay = await testRelay()
+  const handlers = { disconnected: vi.fn(), frame: vi.fn() }
+  const metrics = { count: vi.fn(), gauge: vi.fn(), snapshot: () => ({}) }
+  const ada = await networkAt(relay, { metrics }, handlers)
+  const ben = await networkAt(relay, { metrics }, handlers)
+  await meshed(ada, ben)
+  const redial = (): void => [ada, ben].forEach(each => each.redial())
+  // Both skip their backoff as soon as the second has seen the disconnect.
+  handlers.disconnected.mockImplementationOnce(() => {}).mockImplementationOnce(redial)
+  ada.disconnect(ben.peerId)
+  await until(() => handlers.disconnected.mock.calls.length >= 2)
+  await until(() => ada.send(ben.peerId, 'bulk', out => out.varint(1)))
+  await until(() => handlers.frame.mock.calls.length > 0)
+  expect(handlers.disconnected).toHaveBeenCalledTimes(2)
+  expect(metrics.count).not.toHaveBeenCalledWith('network.dial-failures')
+})
+
+test('peers outlive a relay that is down at their start, and its restart', async () => {
+  const away = await testRelay()
+  await away.stop()
+  const [ada, ben] = [await networkAt(away), await networkAt(away)]
+  expect(await until(() => ada.obstacle(away.url))).toMatchObject({ reason: 'no-answer' })
+  for (let start = 0; start < 2; start++) {
+    const relay = await testRelay({ port: portOf(away) })
+    await meshed(ada, ben)
+    expect(ada.relays()).toEqual([{ url: away.url, connected: true, obstacle: undefined }])
+    await relay.stop()
+    await until(() => ada.connections().length + ben.connections().length === 0)
+    expect(ada.obstacle(ben.peerId)?.message).toContain('reaches no relay')
+  }
+})
+
+test('peers move to their second relay when the one in use stops', async () => {
+  const [first, second] = [await testRelay(), await testRelay()]
+  const relays = [first.url, second.url]
+  const [ada, ben] = [await networkAt(first, { relays }), await networkAt(first, { relays })]
+  await meshed(ada, ben)
+  const isInUse = (port: number): boolean =>
+    ada.connections().some(({ address }) => address.includes(`/${port}/`))
+  const [used, spare] = isInUse(portOf(first)) ? [first, second] : [second, first]
+  await used.stop()
+  await until(() => isInUse(portOf(spare)))
+  expect(ada.relays().filter(({ connected }) => connected)).toMatchObject([{ url: spare.url }])
+})
+
+test('a cut network leaves the relay, and comes back', async () => {
+  const relay = await testRelay()
+  const [ada, ben] = [await networkAt(relay), await networkAt(relay)]
+  await meshed(ada, ben)
+  ada.cut(true)
+  expect(ada.relays()).toMatchObject([{ connected: false, obstacle: { reason: 'offline' } }])
+  await until(() => ben.obstacle(ada.peerId)?.message.includes('closed, or is offline'))
+  ada.cut(false)
+  await meshed(ada, ben)
+})
+
+test('a peer with two secrets meets the peers of each', async () => {
+  const [relay, next] = [await testRelay(), newKey()]
+  const old = await networkAt(relay)
+  await networkAt(relay, { clusterKeys: [next] })
+  const rotating = await networkAt(relay, { clusterKeys: [next, clusterKey] })
+  await until(() => rotating.connections().length === 2 && old.connections().length > 0)
+  expect(old.connections()).toMatchObject([{ peer: rotating.peerId }])
+})
+
+test('the few who are online connect, also if the ring does not make them neighbours', async () => {
+  const relay = await testRelay()
+  const networks = []
+  for (let count = 1; count <= 4; count++) {
+    networks.push(await networkAt(relay, {}, { distant: () => [] }))
+    await meshed(...networks)
+  }
+  expect(sampleOf(relay, 'circuits')).toBeGreaterThanOrEqual(6)
+})
+
+test('a group that has outgrown its connections keeps room for a newcomer', async () => {
+  const [relay, connectionsMax] = [await testRelay(), 10]
+  const networks = []
+  while (networks.length < connectionsMax) networks.push(await networkAt(relay, { connectionsMax }))
+  await meshed(...networks)
+  for (let late = 0; late < 2; late++) {
+    const newcomer = await networkAt(relay, { connectionsMax })
+    await until(() => newcomer.connections().length > 0)
+    expect(newcomer.connections().length).toBeLessThan(connectionsMax)
+  }
+})
+
+describe('the obstacle of a relay', () => {
+  test('is its refusal, until there is room', async () => {
+    const relay = await testRelay({ limits: { topicPeersMax: 1 } })
+    const first = await barePeer(relay)
+    const ada = await networkAt(relay)
+    expect(await until(() => ada.relays()[0]?.obstacle)).toEqual({
+      reason: 'refused',
+      message: expect.stringContaining('limit of 1 peers of one cluster')
+    })
+    first.socket.close()
+    await until(() => ada.relays()[0]?.connected)
+  })
+
+  test.each([
+    ['wrong-path', 404, ''],
+    ['wrong-path', 200, '<!doctype html>'],
+    ['no-answer', 502, ''],
+    ['no-upgrade', 200, '{"service":"dynamesh relay"}']
+  ])('is %s where the health route answers %i %s', async (reason, status, body) => {
+    const site = await serve((_, response) => response.writeHead(status).end(body))
+    const ada = await networkAt(site)
+    expect(await until(() => ada.obstacle(site.url))).toMatchObject({ reason })
+  })
+})
+
+describe('a dishonest relay', () => {
+  test('cannot make a peer dial somebody who lacks a voucher', async () => {
+    const relay = await testRelay()
+    const unvouched = await barePeer(relay, {
+      change: sent => ({
+        ...sent,
+        topics: sent.topics.map(proof => ({ ...proof, voucher: '00'.repeat(32) }))
+      })
+    })
+    const genuine = await barePeer(relay)
+    const ada = await networkAt(relay)
+    await genuine.first('open')
+    unvouched.send({ type: 'open', circuit: 1, peer: ada.peerId })
+    await unvouched.first('close')
+    expect(unvouched.messages.map(({ type }) => type)).not.toContain('open')
+  })
+
+  test.each(['dials', 'is dialled'])(
+    'cannot put one peer in the place of another that %s',
+    async role => {
+      const relay = await testRelay()
+      const seed = testRandom.bytes(32)
+      const [real, claimed] = [seed, testRandom.bytes(32)].map(each => {
+        const { peer, topics } = new Credentials(each, [clusterKey]).registration('', '', false)
+        return [peer, topics[0]?.voucher ?? '']
+      }) as [string[], string[]]
+      const liar = await serve()
+      let closes = 0
+      const pass = (from: WebSocket, to: WebSocket, texts: string[], others: string[]): unknown =>
+        from.on('message', (data: Buffer, isBinary) => {
+          if (isBinary) return to.send(data)
+          if (String(data).includes('"close"')) closes++
+          to.send(
+            texts.reduce(
+              (text, each, index) => text.replace(each, others[index] ?? ''),
+              String(data)
+            )
+          )
+        })
+      new WebSocketServer({ server: liar.server }).on('connection', outer => {
+        const inner = new WebSocket(relay.url)
+        pass(inner, outer, real, claimed)
+        pass(outer, inner, claimed, real)
+      })
+      const admit = vi.fn(() => ({ admit: true }) as const)
+      const starts = [
+        () => networkAt(liar, {}, { admit }),
+        () => networkAt(relay, { seed }, { admit })
+      ]
+      for (const start of role === 'dials' ? starts : starts.toReversed()) {
+        const network = await start()
+        await until(() => network.relays()[0]?.connected)
+      }
+      await until(() => closes + admit.mock.calls.length > 0)
+      expect(admit).not.toHaveBeenCalled()
+    }
+  )
+})
+
+async function serve(listener?: RequestListener) {
+  const server = createServer(listener)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
+}

@@ -1,0 +1,79 @@
+/** The deadlines, retries and concurrency of calls to a bucket. */
+import { createServer, type RequestListener } from 'node:http'
+import { expect, test, vi } from 'vitest'
+import { S3Bucket } from '../../../../src/app/files/server/s3-bucket.ts'
+import { S3Keys } from '../../../../src/app/files/server/s3-keys.ts'
+import { pause } from '../../../../src/store/engine/runtime/wait.ts'
+import { BucketCalls, type Attempt } from '../../../../src/store/support/bucket-calls.ts'
+import { Slots } from '../../../../src/store/support/slots.ts'
+import { realSurroundings } from '../../../../src/store/support/surroundings.ts'
+import { smallS3 } from '../../../setup/small-s3.ts'
+import { virtualClock } from '../../../setup/virtual-clock.ts'
+import { listening } from '../../app/server/app.ts'
+import { refusing, unreachable } from './machines.ts'
+
+function callsWith(slots: number) {
+  const clock = virtualClock()
+  return { clock, calls: new BucketCalls(new Slots(slots), { ...realSurroundings, ...clock }) }
+}
+
+test('a disk that hangs gets only two calls, all callers get an error, and it works again later', async () => {
+  const [{ clock, calls }, back] = [callsWith(2), Promise.withResolvers<string>()]
+  const call = vi.fn<() => Promise<string>>(() => back.promise)
+  const outcomes = Promise.all(Array.from({ length: 9 }, () => calls.run(call).catch(String)))
+  await clock.advance(60_000)
+  expect(await outcomes).toEqual(Array(9).fill(expect.stringContaining('has not answered')))
+  back.resolve('done')
+  expect(await calls.run(call)).toBe('done')
+  expect([call.mock.calls.length, clock.pending]).toEqual([3, 0])
+})
+
+test('a long queue and a long download are no outage', async () => {
+  const { clock, calls } = callsWith(1)
+  const download = vi.fn<(attempt: Attempt) => Promise<void>>(async ({ progressed }) => {
+    for (let part = 0; part < 5; part++) await pause(clock, 1000).then(progressed)
+  })
+  await Promise.all([
+    ...Array.from({ length: 30 }, () => calls.run(download)),
+    clock.advance(200_000)
+  ])
+  expect(download).toHaveBeenCalledTimes(30)
+})
+
+test('a slow bucket gets only its first request twice', async () => {
+  const { clock, calls } = callsWith(8)
+  const call = vi.fn<() => Promise<void>>(() => pause(clock, 3000))
+  for (let count = 0; count < 10; count++)
+    await Promise.all([calls.run(call), clock.advance(10_000)])
+  expect(call).toHaveBeenCalledTimes(11)
+})
+
+test('a close ends a call, and leaves no timer', async () => {
+  const { clock, calls } = callsWith(1)
+  const running = calls.run(() => new Promise(() => {}))
+  calls.close()
+  await expect(running).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  expect(clock.pending).toBe(0)
+})
+
+const half = { etag: '"1"', 'content-length': 100 }
+test.for<readonly [string, string, RequestListener]>([
+  ['PUT', 'no answer', () => {}],
+  ['PUT', 'a reset', unreachable],
+  ['PUT', 'a conflict', refusing(409, 'ConditionalRequestConflict')],
+  ['PUT', 'an error with the status 200', refusing(200, 'InternalError')],
+  ['PUT', 'throttling', refusing(429, 'TooManyRequests')],
+  ['GET', 'an internal error', refusing(500, 'InternalError')],
+  ['GET', 'half a body', (_, answer) => void answer.writeHead(200, half).write('half')]
+])('a %s is repeated after %s', async ([method, , fault]) => {
+  const [serve, faults] = [smallS3(), [fault]]
+  const { url } = await listening(
+    createServer((request, answer) =>
+      ((request.method === method && faults.pop()) || serve)(request, answer)
+    )
+  )
+  const keys = new S3Keys(() => ({ accessKeyId: 'id', secretAccessKey: 'key' }))
+  const bucket = new S3Bucket(`${url}/files`, 'us-east-1', keys)
+  await bucket.put('a', Uint8Array.of(7))
+  expect([await bucket.whole('a'), faults]).toEqual([Uint8Array.of(7), []])
+})

@@ -1,0 +1,76 @@
+/** A few days. `npm run long -- day` runs more. */
+import { expect, test } from 'vitest'
+import { sample } from '../../../setup/sample.ts'
+import { runDay } from './day.ts'
+import {
+  firstSeedWithHooks,
+  firstSeedWithRestores,
+  firstSeedWithRules,
+  firstSeedWithStream,
+  firstSeedWithTeams
+} from './scene.ts'
+
+test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
+  'writes, text, actions and files have one order, one state and one sign-out: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['end: arrived']).toBeGreaterThan(0)
+  }
+)
+
+test.each(Array.from({ length: sample(4) }, (_, index) => index + firstSeedWithTeams + 1))(
+  'in teams, nobody has more rights than the list of members shows: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['team rights checked: write']).toBeGreaterThan(0)
+  }
+)
+
+const seedsWithRules = Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithRules)
+test.each([...seedsWithRules, firstSeedWithRestores])(
+  'under a model, nothing forbidden is stored and nothing allowed is refused: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts["answer to an order's edit: ok"]).toBeGreaterThan(0)
+  }
+)
+
+test.each(Array.from({ length: sample(3) }, (_, index) => index + firstSeedWithStream))(
+  'a machine that is lost with its disk loses nothing, and nothing is doubled or back: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['stream: a machine is lost']).toBeGreaterThan(0)
+  }
+)
+
+test.each([firstSeedWithHooks, firstSeedWithHooks + 1])(
+  'each change that a server has taken has its line and its call: seed %i',
+  async seed => {
+    const { problems, counts } = await runDay(seed)
+    expect(problems).toEqual([])
+    expect(counts['hooks checked: the line of an edit']).toBeGreaterThan(0)
+  }
+)
+
+test('a file that a restore has lost is sent again, though its grant comes back only later', async () => {
+  expect((await runDay(9_400_258)).problems).toEqual([])
+})
+
+test('a leading tab that is frozen in two writes says "saving" until both are taken', async () => {
+  expect((await runDay(10_000_009)).problems).toEqual([])
+})
+
+test('a write that overtakes the ticket with its new role is sent again', async () => {
+  expect((await runDay(10_001_024)).problems).toEqual([])
+})
+
+test('a seed gives the same day each time', async () => {
+  const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
+  expect(first.problems).toEqual([])
+  expect(first.trace.length).toBeGreaterThan(100)
+  expect(second.trace).toEqual(first.trace)
+})
