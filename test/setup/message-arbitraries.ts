@@ -479,6 +479,10 @@ export const messagesByType: {
     later: fc.subarray([0, 7, 8, 255]),
     hints: fc.nat()
   }),
+  island: fc.record({
+    type: fc.constant('island'),
+    island: fc.option(fc.stringMatching(/^[0-9a-f]{16}$/), { nil: undefined })
+  }),
   clock: fc.record({ type: fc.constant('clock'), wallMs: fc.nat(), askedMs: fc.nat() }),
   visit: fc.record({
     type: fc.constant('visit'),

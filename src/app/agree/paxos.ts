@@ -41,6 +41,9 @@ export interface Majority {
   readonly write: { readonly w: number; readonly sloppy: false }
 }
 
+/** What an island reads in place of a majority: a whole replica, which may be stale. */
+export const oneReplica: Majority['read'] = { r: 1, sloppy: false }
+
 /** How the state of one key is read from a majority, and written to one. */
 export interface StateStore {
   read(): Promise<Reading>

@@ -10,6 +10,7 @@ import { mustBeUser } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { groupBytesMax } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
+import { unavailable } from '../http/login.ts'
 import type { InnerSessionHandler } from '../session/handler.ts'
 import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts'
 import { hashOf } from '../model/ids.ts'
@@ -38,8 +39,8 @@ export function serveUsersOn(
   const parts = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
-  // A login does not insist on a majority, so that an outage locks nobody out.
-  sessions.keepOut(isErased)
+  // A login does not insist on a majority, so that an outage locks out no user who is known here.
+  sessions.keepOut(user => isErased(user).catch(unavailable))
 
   async function eraseCovered(prefix: string): Promise<void> {
     // `cart:${id}` with an empty id must not erase the carts of all users.

@@ -2,7 +2,7 @@
  * Asks the application who sent a request, and checks its grants with the code that checks those of
  * a ticket.
  */
-import { StoreError } from '../../dynamo/core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { grantsMax } from '../../dynamo/core/limits.ts'
 import { grantsKey, grantsList, type Grant, type Right } from '../../dynamo/core/members/grants.ts'
 import { listPrefix } from '../../dynamo/core/ring/two-part-key.ts'
@@ -36,6 +36,16 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
   throw new Refusal(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', {
     'www-authenticate': 'Bearer'
   })
+}
+
+/** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
+export function unavailable(error: unknown): never {
+  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw error
+  throw new Refusal(
+    503,
+    error.code,
+    "The servers do not answer, so the user's rights are not known."
+  )
 }
 
 /** Throws `ERR_FORBIDDEN` unless the login has each of the rights to the key. */

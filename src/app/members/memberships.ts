@@ -11,7 +11,7 @@ import { lastRestore } from '../../store/support/restore-mark.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { agree } from '../agree/agree.ts'
-import { majorityOf } from '../agree/paxos.ts'
+import { majorityOf, type Majority } from '../agree/paxos.ts'
 import { erasedKey } from './erasure-orders.ts'
 import { teamsMaxOf } from './grants.ts'
 import { generationOf, hashOf } from '../model/ids.ts'
@@ -72,13 +72,20 @@ export class Memberships {
     return (await teamListOf(this.peer, team).entries(this.strict)).entries
   }
 
-  async rowsOfUser(user: string): Promise<readonly Entry<TeamRow>[]> {
-    return (await userListOf(this.peer, user).entries(this.strict)).entries
+  async rowsOfUser(
+    user: string,
+    quorum: Majority['read'] = this.strict
+  ): Promise<readonly Entry<TeamRow>[]> {
+    return (await userListOf(this.peer, user).entries(quorum)).entries
   }
 
   /** The role that the list of members shows. */
-  async roleOf(team: string, user: string): Promise<string | undefined> {
-    return (await teamListOf(this.peer, team).get(hashOf(user), this.strict)).value?.role
+  async roleOf(
+    team: string,
+    user: string,
+    quorum: Majority['read'] = this.strict
+  ): Promise<string | undefined> {
+    return (await teamListOf(this.peer, team).get(hashOf(user), quorum)).value?.role
   }
 
   /** Agrees on a change. `id` is the same when the request is repeated. */

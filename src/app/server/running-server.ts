@@ -29,6 +29,7 @@ export interface Store {
   readonly takesAllDevices: boolean
   readonly uploads: string
   readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined
+  readonly island?: AppServer['island']
   isHealthy(): boolean
   /** False while it lacks its data, or reaches none of the other servers. */
   isReady(): boolean
@@ -92,6 +93,7 @@ export class RunningServer {
     this.app = {
       peer,
       backup: backup && { status: backup.status, metrics: backup.metrics },
+      ...(store.island && { island: store.island }),
       get files() {
         return rules().files
       },

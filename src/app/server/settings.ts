@@ -25,6 +25,7 @@ export interface Settings {
   readonly join: readonly string[]
   /** Each ends in `/mesh`. */
   readonly machines: readonly string[]
+  readonly islandMs: number | undefined
   readonly filesBucket: FilesBucket | undefined
   readonly proxies: readonly string[]
   readonly startAnew: boolean
@@ -50,12 +51,14 @@ const others = [
   'key',
   'join',
   'machines',
+  'islandMs',
   'proxies',
   'backup',
   'startAnew',
   'folderWaitMs'
 ]
 const addressesMax = 256
+const islandBoundsMs = { min: 5000, max: 30 * 86_400_000 } as const
 
 /** Throws `ERR_OPTIONS` with all problems. */
 export function settingsOf(options: AnyServerOptions): Settings {
@@ -75,11 +78,13 @@ export function settingsOf(options: AnyServerOptions): Settings {
       for (const option of taken.filter(one => one in group))
         problem(`${name}.${option} is set by startServer`)
   }
+  const machines = machinesOf(reader)
   const settings = {
     cluster,
     key: reader.get('key') === undefined ? variable('KEY') : reader.text('key', '', 4096),
     join: reader.texts('join', listIn(variable('JOIN')), addressesMax),
-    machines: machinesOf(reader),
+    machines,
+    islandMs: islandMsOf(reader, new Set(machines).size),
     proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
     startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
@@ -122,6 +127,18 @@ function machinesOf(reader: OptionReader): readonly string[] {
         'bucket in DYNAMESH_FILES, or give files.storage'
     )
   return origins.map(origin => origin + meshPath)
+}
+
+function islandMsOf(reader: OptionReader, machines: number): number | undefined {
+  const islandMs = reader.integer('islandMs', undefined, islandBoundsMs.min, islandBoundsMs.max)
+  const { replicas = 3 } = Object(reader.get('peer')) as Partial<PeerOptions>
+  if (islandMs !== undefined && (machines === 0 || machines > Number(replicas)))
+    reader.problem(
+      'ERR_OPTIONS',
+      `islandMs is for a machine that has every key: name at most ${replicas} machines in ` +
+        'machines, or in DYNAMESH_MACHINES'
+    )
+  return islandMs
 }
 
 const variable = (name: string): string | undefined => anyVariable(`DYNAMESH_${name}`)

@@ -4,6 +4,7 @@ import type { Server } from 'node:http'
 import type { BackupStatus } from '../../store/api/backup.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import type { Live } from '../../store/support/live.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { ActionServer } from '../actions/types.ts'
 import type { BackupOptions } from './backup/options.ts'
@@ -91,6 +92,13 @@ export interface ServerOptions<
    */
   readonly machines?: readonly string[] | undefined
   /**
+   * Lets this machine serve its logged-in users alone while it reaches no majority of `machines`, for
+   * so long after it has last caught up: from 5 seconds to 30 days. A member who is removed elsewhere
+   * keeps her access here for that time.
+   * @default none: without a majority, the machine gives no tickets for teams
+   */
+  readonly islandMs?: number | undefined
+  /**
    * The URLs of servers that have the app's data. If `data` has no store, this app server then
    * stores nothing itself.
    * @default the variable `DYNAMESH_JOIN`, with commas between them
@@ -149,6 +157,11 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   readonly teams: TeamsOf<Rules>
   /** Has `status` and `metrics`. It is `undefined` for an app without a continuous backup. */
   readonly backup?: AppBackup | undefined
+  /**
+   * With the option `islandMs`: `'connected'` to a majority, an `'island'` that serves its users alone,
+   * or `'expired'` when that time is over.
+   */
+  readonly island?: Live<'connected' | 'island' | 'expired'> | undefined
   /** Has `erase`, which deletes a user's data, and locks her out. */
   readonly users: UserServer
   /** Has the `metrics` of the actions. It is `undefined` for an app without actions. */

@@ -3,8 +3,10 @@
  * `POST /tickets/PEER_ID` signs a ticket with that user's grants.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { islandGrantPrefix } from '../../dynamo/protocol/access/islands.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { islandModeOf } from '../../store/peer/operations/island-mode.ts'
 import { areAllServersNew } from '../../store/peer/operations/write-check.ts'
 import { grantsOfSender, senderOf } from '../../store/support/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
@@ -96,6 +98,12 @@ export function sessionHandlerOn<Extra>(
   let isErased: ((user: string) => Promise<boolean>) | undefined
 
   async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+    if (islandModeOf(peer).state === 'expired')
+      throw new Refusal(
+        503,
+        'ERR_READ_QUORUM',
+        'This server has been cut off for too long to know who has access. Your work stays on this device.'
+      )
     const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
     if (!who) return undefined
     // A user that is no text is left to the checks of the caller.
@@ -117,7 +125,9 @@ export function sessionHandlerOn<Extra>(
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { user, limits } = who
       const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
-      const signed = JSON.stringify([who.grants, limits])
+      const { id: island } = islandModeOf(peer)
+      if (island !== undefined) grants.push({ prefix: islandGrantPrefix(island), read: true })
+      const signed = JSON.stringify([who.grants, limits, island])
       const isLabelled = who.grants.some(({ label }) => label !== undefined)
       const fitsOlderPages = isLabelled && areAllServersNew(peer)
       const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
@@ -127,7 +137,7 @@ export function sessionHandlerOn<Extra>(
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // A `renew` of a moment ago has missed this ticket, whose grants were read before it.
       who = await checkedLogin(request, extra)
-      if (JSON.stringify([who.grants, who.limits]) === signed) return ticket
+      if (JSON.stringify([who.grants, who.limits, islandModeOf(peer).id]) === signed) return ticket
     }
     throw new StoreError('ERR_OVERLOADED', 'The login function gives other grants at each call.')
   }

@@ -3,11 +3,13 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/support/backed-up.ts'
+import { islandModeOf } from '../../store/peer/operations/island-mode.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { endingWith } from '../runtime/stopping.ts'
+import { oneReplica } from '../agree/paxos.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
-import { Refusal } from '../http/failures.ts'
+import { unavailable } from '../http/login.ts'
 import { enforceRules, type Enforcement } from '../validation/enforce.ts'
 import type { Counts } from '../quota/counts.ts'
 import type { Account } from '../quota/ledger.ts'
@@ -195,17 +197,23 @@ async function grantsOf(
   own: readonly TicketGrant[],
   ofFile: ((team: string) => boolean) | undefined
 ): Promise<readonly TicketGrant[]> {
-  const { rules } = memberships
+  const { rules, peer } = memberships
+  const isIsland = islandModeOf(peer).state === 'island'
+  const quorum = isIsland ? oneReplica : memberships.strict
   const [rows, { rolledBackAtMs: restoredMs }] = await Promise.all([
-    memberships.rowsOfUser(user),
-    lastRestore(memberships.peer, memberships.strict)
+    memberships.rowsOfUser(user, quorum),
+    lastRestore(peer, quorum)
   ])
   // A user with more teams than fit keeps the earlier ones, and so is never locked out of the app.
   const held = membershipsIn(rows).slice(0, teamsMaxOf(rules, own.length))
   const teams = await Promise.all(
     held
       .filter(({ id }) => ofFile?.(id) !== false)
-      .map(async ({ id, role }) => ({ id, role, shown: await memberships.roleOf(id, user) }))
+      .map(async ({ id, role }) => ({
+        id,
+        role,
+        shown: await memberships.roleOf(id, user, quorum)
+      }))
   )
   const present = generationIn(rows)
   const roles = [
@@ -219,8 +227,10 @@ async function grantsOf(
   // before a restore are all below its second. The end of a stream has each removal.
   const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   const ended = hasLostOne ? Math.max(present, restored) : restored
-  const generation =
-    ended < present ? present : await memberships.endGeneration(user, ended).catch(unlessFull)
+  // A new generation needs a majority. Without one, the user only cannot found a team offline.
+  const next = async (): Promise<number | undefined> =>
+    isIsland ? undefined : memberships.endGeneration(user, ended).catch(unlessFull)
+  const generation = ended < present ? present : await next()
   const heldRoles = teams.flatMap(({ id, role, shown }) =>
     shown === undefined ? [] : [[id, role, shown] as const]
   )
@@ -231,16 +241,6 @@ async function grantsOf(
 function unlessFull(error: unknown): undefined {
   if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined
   throw error
-}
-
-/** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
-function unavailable(error: unknown): never {
-  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw error
-  throw new Refusal(
-    503,
-    error.code,
-    "The servers do not answer, so the user's teams are not known."
-  )
 }
 
 function mustBeValid(options: ServeTeamsOptions): void {

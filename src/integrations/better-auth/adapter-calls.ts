@@ -11,6 +11,8 @@ import type { Where } from './where.ts'
 interface CallParts {
   readonly tables: Tables
   readonly queries: Queries
+  /** Answers the calls that only read. */
+  readonly reader: () => Queries
   readonly beforeWrite: (table: string) => void
   /** Resolves when what has been written would survive the loss of this machine. */
   readonly saved: () => Promise<void> | undefined
@@ -27,6 +29,7 @@ interface Call {
 export function callsOf({
   tables,
   queries,
+  reader,
   beforeWrite,
   saved
 }: CallParts): AdapterFactoryCustomizeAdapterCreator {
@@ -86,13 +89,13 @@ export function callsOf({
         if (mustBeSaved(table, false)) await saved()
         return shown(call, row)
       },
-      findOne: async call => shown(call, await queries.first(tableOf(call), whereOf(call))),
+      findOne: async call => shown(call, await reader().first(tableOf(call), whereOf(call))),
       findMany: async call => {
         const sortBy = call.sortBy && { ...call.sortBy, field: storedName(call, call.sortBy.field) }
-        const rows = await queries.page(tableOf(call), whereOf(call), { ...call, sortBy })
+        const rows = await reader().page(tableOf(call), whereOf(call), { ...call, sortBy })
         return rows.map(row => shown(call, row))
       },
-      count: call => queries.count(tableOf(call), whereOf(call)),
+      count: call => reader().count(tableOf(call), whereOf(call)),
       update: async call =>
         shown(call, await write(call, one, row => ({ ...row, ...call.update }))),
       updateMany: call => write(call, all, row => ({ ...row, ...call.update })),

@@ -4,6 +4,7 @@ import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/support/backed-up.ts'
+import type { Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
@@ -15,12 +16,14 @@ import { checkedName, defaultName, listOf } from './store.ts'
 import { Tables } from './tables.ts'
 import { mustBeSupported, runningVersion } from './version.ts'
 
-/** What the adapter needs of a back end. The result of `startServer` has both. */
+/** What the adapter needs of a back end. The result of `startServer` has all of it. */
 export interface AccountsServer {
   /** The app server's own peer. */
   readonly peer: Peer
   /** Called with the user's id when one of her logins has ended, so that its open pages stop too. */
   readonly renew?: ((user: string) => Promise<void>) | undefined
+  /** While this says `'island'`, logins are read from the machine's own replica. */
+  readonly island?: Live<string> | undefined
 }
 
 /** The options of `dynameshAdapter`. */
@@ -47,7 +50,7 @@ export function dynameshAdapter(
   server: AccountsServer,
   options?: AccountsOptions
 ): (authOptions: BetterAuthOptions) => DBAdapter {
-  const { peer, renew } = Object(server) as Partial<AccountsServer>
+  const { peer, renew, island } = Object(server) as Partial<AccountsServer>
   if (typeof peer?.range !== 'function')
     throw new StoreError(
       'ERR_OPTIONS',
@@ -65,6 +68,7 @@ export function dynameshAdapter(
     const tables = new Tables(store, schema, (table, row) =>
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
+    const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
     let tidyAtMs = 0
     const beforeWrite = (table: string): void => {
       // The version may not have been noted when the adapter was opened.
@@ -79,7 +83,9 @@ export function dynameshAdapter(
       // A transaction waits for the backup once, at its end.
       const saved = (): Promise<void> | undefined =>
         queries.isTransaction ? undefined : backedUp(peer)
-      const adapter = callsOf({ tables, queries, beforeWrite, saved })
+      const reader = (): Queries =>
+        island?.snapshot() === 'island' && !queries.isTransaction ? local : queries
+      const adapter = callsOf({ tables, queries, reader, beforeWrite, saved })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }
     const transaction: DBAdapter['transaction'] = async work => {

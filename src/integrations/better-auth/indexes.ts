@@ -8,7 +8,7 @@ import { hashOf } from '../../app/model/ids.ts'
 import { forEach } from '../../app/members/memberships.ts'
 import { Register, type Stored } from './register.ts'
 import type { Index, Row } from './schema.ts'
-import { itemsOf, listOf, type Key, type Store } from './store.ts'
+import { itemsOf, listOf, readQuorumOf, type Key, type Store } from './store.ts'
 import { folded, isAlternative, valuesOf, type Where } from './where.ts'
 
 type Fields = Index['fields']
@@ -108,7 +108,7 @@ export class Indexes {
     for (const { fields } of this.#declared) {
       const [first, ...others] = fields.map(named)
       if (first === undefined || others.some(values => values?.length !== 1)) continue
-      await this.built()
+      if (!(await this.#isUsable(fields))) continue
       const found: (readonly string[])[] = []
       await forEach(first, async value => {
         found.push(await this.idsWith(fields, [value, ...others.flat()]))
@@ -116,6 +116,14 @@ export class Indexes {
       return found.flat()
     }
     return undefined
+  }
+
+  /** Building an index needs a majority. */
+  async #isUsable(fields: Fields): Promise<boolean> {
+    if (this.#store.isLocal === true)
+      return (await this.#readCatalog()).catalog.get(fields.join(',')) === true
+    await this.built()
+    return true
   }
 
   async #build(): Promise<void> {
@@ -133,7 +141,7 @@ export class Indexes {
   /** The catalog only grows, so its siblings merge. */
   async #readCatalog(): Promise<{ readonly catalog: Catalog; readonly context: Context }> {
     const { peer } = this.#store
-    const { texts, context } = await peer.get(this.#catalogKey, majorityOf(peer).read)
+    const { texts, context } = await peer.get(this.#catalogKey, readQuorumOf(this.#store))
     const all = texts.flatMap((text = '[]') => JSON.parse(text) as [string, boolean][])
     return { catalog: new Map(all.sort((a, b) => Number(a[1]) - Number(b[1]))), context }
   }

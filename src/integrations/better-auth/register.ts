@@ -20,7 +20,7 @@ import {
   type State
 } from '../../app/agree/paxos.ts'
 import type { Row } from './schema.ts'
-import type { Item, Key, Store } from './store.ts'
+import { readQuorumOf, type Item, type Key, type Store } from './store.ts'
 import { inTurn } from './turns.ts'
 
 export interface Stored {
@@ -84,6 +84,8 @@ export class Register {
   async read(item?: Item): Promise<Stored | undefined> {
     const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
     if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
+    // The link may have failed while Ada's login was being extended. No round can settle that now.
+    if (this.#store.isLocal === true) return rowIn(state.value)
     return this.#inTurn(() => this.fence())
   }
 
@@ -164,7 +166,7 @@ export class Register {
 
   async #read(): Promise<Reading> {
     const { peer } = this.#store
-    return readingOf(await peer.get(this.#key, majorityOf(peer).read))
+    return readingOf(await peer.get(this.#key, readQuorumOf(this.#store)))
   }
 
   /** Changes of one key in one process would only outbid each other. */

@@ -13,7 +13,7 @@ import type {
   WriteOptions
 } from '../../store/api/requests.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
-import { majorityOf } from '../../app/agree/paxos.ts'
+import { majorityOf, oneReplica, type Majority } from '../../app/agree/paxos.ts'
 import { inTurn } from './turns.ts'
 
 export type Key = readonly [list: string, item: string]
@@ -35,7 +35,12 @@ export interface Store {
   readonly surroundings: Surroundings
   /** Which of the app's sets of accounts this is. */
   readonly name: string
+  /** True for the read-only view of a machine in island mode, which asks only its own replica. */
+  readonly isLocal?: boolean
 }
+
+export const readQuorumOf = ({ peer, isLocal }: Store): Majority['read'] =>
+  isLocal === true ? oneReplica : majorityOf(peer).read
 
 export const defaultName = 'main'
 /** After a deploy, all tabs show their logins at once. A server would refuse that many ranges. */
@@ -52,18 +57,15 @@ export function checkedName(name: string): string {
 export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
   accountsPrefix + [name, ...parts].join(':')
 
-/** The items of a list, or those that begin with `group` and a slash, as a majority has them. */
-export async function* itemsOf(
-  { peer, surroundings }: Store,
-  list: string,
-  group?: string
-): AsyncIterable<Item> {
+/** The items of a list, or those that begin with `group` and a slash. */
+export async function* itemsOf(store: Store, list: string, group?: string): AsyncIterable<Item> {
+  const { peer, surroundings } = store
   const [line = 0] = surroundings.randomBytes(1)
   // The digit 0 follows the slash.
   const to = group && `${group}0`
   let from: string | Uint8Array | undefined = group && `${group}/`
   do {
-    const options: RangeOptions = { ...majorityOf(peer).read, from, to, limit: 500 }
+    const options: RangeOptions = { ...readQuorumOf(store), from, to, limit: 500 }
     const page = await inTurn(peer, `range ${line % rangesAtOnce}`, () => peer.range(list, options))
     yield* page.entries
     from = page.next

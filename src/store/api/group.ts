@@ -13,6 +13,11 @@ export interface GroupState {
   readonly isShared: boolean
   /** True from when this peer meets a member until it has received all that the member had. */
   readonly isReceiving: boolean
+  /**
+   * Is there while this peer's server is cut off from the majority, and goes on alone because of its
+   * option `islandMs`. Whatever needs a majority waits meanwhile.
+   */
+  readonly isOnIsland?: true
 }
 
 export interface GroupCalls {

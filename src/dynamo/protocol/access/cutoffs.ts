@@ -39,7 +39,10 @@ export interface CutoffsOptions extends SignedListOptions {
 
 type Said = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
 
-type CutoffsParts = SignedListParts & { readonly clocks: ServerClocks }
+type CutoffsParts = SignedListParts & {
+  readonly clocks: ServerClocks
+  readonly islands: { refuses(terms: TicketTerms): boolean }
+}
 
 export class Cutoffs extends Machine<CutoffsParts> {
   readonly list: SignedList<Said>
@@ -67,7 +70,9 @@ export class Cutoffs extends Machine<CutoffsParts> {
    * True for a client's ticket that no longer counts. A visitor can name a server's id to the app,
    * so other roles are never ended.
    */
-  ends(peer: PeerId, { role, issuedMs }: TicketTerms): boolean {
+  ends(peer: PeerId, terms: TicketTerms): boolean {
+    const { role, issuedMs } = terms
+    if (role === 'client' && this.parts.islands.refuses(terms)) return true
     return (
       role === 'client' && issuedMs <= Math.max(this.list.get(peer)?.atMs ?? -1, this.#allUntilMs)
     )

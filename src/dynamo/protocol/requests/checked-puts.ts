@@ -17,6 +17,7 @@ import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
 import type { Judge, Note, Noter, TakenWrite, Verdict, WriteCheck } from '../../core/write-check.ts'
+import type { Islands } from '../access/islands.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
@@ -28,6 +29,7 @@ import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
 export interface CheckedPutsParts extends PutCoordinatorParts {
   readonly writeCheck: WriteCheck
   readonly reads: OpenReads
+  readonly islands: Islands
   readonly wireVersions: WireVersions
 }
 
@@ -117,13 +119,13 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
         const [key, after] = [put.key, mergeRecords(before, delta)]
         verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
       }
-      if (mayLag || !isWhole(before)) needed = Math.floor(owners.length / 2) + 1
+      if (mayLag || !isWhole(before)) needed = this.#quorumOf(owners)
       else if (!isAlone && !descends(before.context, put.seen.context)) needed = owners.length
       return verdict === undefined
     }
     const answered = (answer: PutAnswer): void => {
       if (answer.status !== 'rejected') reply(answer)
-      else if (isBehind) this.#readForNote(asked, Math.floor(owners.length / 2) + 1)
+      else if (isBehind) this.#readForNote(asked, this.#quorumOf(owners))
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
       // that attempt. It must not be judged as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
@@ -136,6 +138,11 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       admits,
       notes
     })
+  }
+
+  /** An island judges by its own replica. It still refuses no write that has seen more than that. */
+  #quorumOf(owners: readonly PeerId[]): number {
+    return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }
 
   #readForNote(asked: ClientPut, owners: number): void {

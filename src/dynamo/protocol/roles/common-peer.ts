@@ -17,6 +17,7 @@ import type { WriteCheck } from '../../core/write-check.ts'
 import { Absence, type AbsenceParts } from '../absence/absence.ts'
 import { Cutoffs, type CutoffsOptions } from '../access/cutoffs.ts'
 import { Gate } from '../access/gate.ts'
+import { Islands } from '../access/islands.ts'
 import { Revocations, type RevocationsOptions } from '../access/revocations.ts'
 import { DamagedRows, type DamagedRowsParts } from '../anti-entropy/damaged-rows.ts'
 import { Followers } from '../feed/followers.ts'
@@ -154,6 +155,7 @@ export abstract class CommonPeer implements Routing {
   readonly gate: Gate
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
+  readonly islands: Islands
   readonly time: ClusterTime
   readonly clocks: ServerClocks
   readonly detector: FailureDetector
@@ -188,6 +190,7 @@ export abstract class CommonPeer implements Routing {
     this.gate = new Gate(this, options)
     this.revocations = new Revocations(this, options)
     this.cutoffs = new Cutoffs(this, options)
+    this.islands = new Islands(this)
     this.time = new ClusterTime(contactRow, options.tombstoneGraceMs)
     this.clocks = new ServerClocks(this)
     this.detector = new FailureDetector(this)
@@ -259,6 +262,8 @@ export abstract class CommonPeer implements Routing {
         return this.gate.renewed(from, message.ticket)
       case 'cutoffs':
         return this.cutoffs.receive(from, message)
+      case 'island':
+        return this.islands.receive(from, message)
       case 'clock':
         return message.wallMs === 0
           ? this.clocks.tell(from, message.askedMs)
@@ -285,6 +290,7 @@ export abstract class CommonPeer implements Routing {
     this.clocks.tell(peer)
     this.revocations.connected(peer)
     this.cutoffs.connected(peer)
+    this.islands.connected(peer)
     if (!isMember) return
     this.absence.met(peer, greeting?.timeMs)
     this.recognition.connected(peer, greeting?.member, greeting?.members)
@@ -298,6 +304,7 @@ export abstract class CommonPeer implements Routing {
     this.gate.disconnected(peer)
     this.recognition.disconnected(peer)
     this.clocks.disconnected(peer)
+    this.islands.disconnected(peer)
     this.detector.disconnected(peer)
     if (this.view.get(peer) === undefined) this.detector.forget(peer)
     this.followers.disconnected(peer)

@@ -5,7 +5,9 @@
  * The request is the `transfer-query` of a join (`../handoff/completion.ts`). But this peer stays up
  * meanwhile, and waits for no member that is away.
  */
+import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import { membersMax } from '../../core/limits.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { digestOfBoth } from '../membership/rings.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -16,16 +18,27 @@ const retryMs = 1000
 export class CatchUp extends Machine<{ readonly routing: Routing }> {
   /** True once an owner has given this peer all that it had, in this run. */
   hasCompleted = false
-  readonly #pending = new Set<PeerId>()
+  /** The peers that are being queried, each with the time of its first query. */
+  readonly #pending = new Map<PeerId, number>()
+  readonly #completeAtMs = new RecentMap<PeerId, number>(membersMax)
   readonly #timer = new Timer(this.io, () => this.#query())
 
   get isUnderWay(): boolean {
     return this.#pending.size > 0
   }
 
+  isPending(peer: PeerId): boolean {
+    return this.#pending.has(peer)
+  }
+
+  /** This peer has received all that the other peer had at this monotonic time. */
+  completeAtMs(peer: PeerId): number {
+    return this.#completeAtMs.get(peer) ?? -Infinity
+  }
+
   /** Queries the peer until it has given everything, or is unreachable. */
   begin(peer: PeerId): void {
-    this.#pending.add(peer)
+    if (!this.isPending(peer)) this.#pending.set(peer, this.nowMs)
     this.#timer.after(0)
   }
 
@@ -36,14 +49,17 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
 
   given(from: PeerId, { rings }: MessageOf<'transfer-done'>): void {
     const { routing } = this.parts
-    if (rings !== digestOfBoth(routing.rings()) || !this.#pending.delete(from)) return
+    const queriedAtMs = this.#pending.get(from)
+    if (rings !== digestOfBoth(routing.rings()) || queriedAtMs === undefined) return
+    this.#pending.delete(from)
+    this.#completeAtMs.set(from, queriedAtMs)
     this.hasCompleted ||= routing.ring().isMember(from)
   }
 
   #query(): void {
     const { routing } = this.parts
     const rings = digestOfBoth(routing.rings())
-    for (const peer of this.#pending) {
+    for (const peer of this.#pending.keys()) {
       if (routing.isReachable(peer))
         this.io.send(peer, { type: 'transfer-query', rings, refill: 0 })
       else this.#pending.delete(peer)

@@ -691,6 +691,11 @@ export const messages = {
     digests: bytes(2, 4 * revocationBranches, 4 * revocationBranches),
     isAnswer: bool(3)
   }),
+  /** From version 5 on. Tells a client that the sender's island mode has begun or ended. */
+  island: message(141, 'member', {
+    /** The id that the island's tickets name. It is absent once the mode has ended. */
+    island: optionalHex(1, 8)
+  }),
   /** One step of `dynamesh top` or `dynamesh repair`. Peers in browsers refuse it. */
   inspect: message(22, 'member', {
     id: id(),

@@ -34,6 +34,9 @@ export const orphansSince = 5
 /** The version from which a device can wait for a server's continuous backup. */
 export const backupFlushesSince = 5
 
+/** The version from which a server tells its clients of its island mode. */
+export const islandsSince = 5
+
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
   /**

@@ -17,10 +17,12 @@ import type { PeerOptions } from '../../../store/api/options.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { endEarlierTickets } from '../../../store/peer/operations/earlier-tickets.ts'
+import { allowIslandMode, type IslandState } from '../../../store/peer/operations/island-mode.ts'
 import { Monitor } from '../../../store/peer/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { startPeer } from '../../../store/peer/service/start.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
+import type { Live } from '../../../store/support/live.ts'
 import { markRestored } from '../../../store/support/restore-mark.ts'
 import { issueTicket } from '../authority.ts'
 import { ringTools } from '../control/ring-tools.ts'
@@ -42,6 +44,7 @@ import { passWebSocket, requestForPeer } from './web-sockets.ts'
 export interface StoreSettings extends FolderSettings {
   readonly proxies: readonly string[]
   readonly folderWaitMs: number
+  readonly islandMs: number | undefined
   readonly backup: BackupSettings | undefined
   readonly logger: Logger
   readonly peer: Partial<PeerOptions>
@@ -54,6 +57,7 @@ export interface AppStore extends Pick<
   readonly peer: Peer
   readonly uploads: string
   readonly backup: ServerBackup | undefined
+  readonly island: Live<IslandState> | undefined
   isHealthy(): boolean
   isReady(): boolean
   tabWaitMs(): number
@@ -78,7 +82,7 @@ export function openAppStore(settings: StoreSettings): Promise<AppStore> {
 }
 
 async function open(settings: StoreSettings): Promise<AppStore> {
-  const { folder, logger } = settings
+  const { folder, logger, islandMs } = settings
   let handed: HandedSockets | undefined
   const platform = platformWith({
     transports: {
@@ -125,6 +129,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     else await noteMissingBackup(peer, message => logger.warn(message))
     // This comes late, because the others send writes at once, which wait for the app's model.
     await connect?.()
+    const island = islandMs === undefined ? undefined : await allowIslandMode(peer, islandMs)
     // Only a server that is alone is restored to an earlier state, and it always answers itself.
     const ending = endEarlierTickets(peer).catch(() => undefined)
     if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
@@ -145,6 +150,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       takesAllDevices: opened.takesAllDevices,
       uploads: join(folder, appNames.uploads),
       backup,
+      island,
       isHealthy: () => monitor.health().healthy,
       isReady: () => monitor.health().ready,
       tabWaitMs: () => tabs.nextWaitMs(),

@@ -9,7 +9,8 @@
  * Of only two servers, one serves devices alone while the other is known to be gone. No peer could
  * stand in, so waiting would gain nothing.
  *
- * For a full replica, only the members that are online count.
+ * For a full replica, only the members that are online count. A server in island mode counts alone,
+ * for itself and for its clients.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -29,6 +30,7 @@ export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly 
 
 interface Counting extends Routing {
   readonly detector: { isAwaited(peer: PeerId): boolean }
+  readonly islands: { readonly servers: ReadonlySet<PeerId> }
 }
 
 /**
@@ -36,6 +38,8 @@ interface Counting extends Routing {
  * for its writes.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
+  for (const island of routing.islands.servers)
+    if (peers.includes(island) && routing.isReachable(island)) return [island]
   const counted = countedOf(routing, peers)
   const { members } = routing.ring()
   const isMissing = (peer: PeerId): boolean =>

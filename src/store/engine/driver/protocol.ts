@@ -68,6 +68,11 @@ export class Protocol {
     )
   }
 
+  /** True for a server in island mode, and for its clients. */
+  get isOnIsland(): boolean {
+    return this.#peer.islands.servers.size > 0
+  }
+
   get isCatchingUp(): boolean {
     return this.#peer.member?.catchUp.isUnderWay ?? false
   }

@@ -13,7 +13,8 @@ export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
     isKnown: true,
     online: run.protocol.onlineMembers,
     isShared: unsent === 0 && hasSharedAll(run),
-    isReceiving: run.protocol.isCatchingUp
+    isReceiving: run.protocol.isCatchingUp,
+    ...(run.protocol.isOnIsland && { isOnIsland: true })
   }
 }
 

@@ -300,6 +300,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     digests: new Uint8Array(256),
     isAnswer: true
   },
+  island: { type: 'island', island: '0123456789abcdef' },
   clock: { type: 'clock', wallMs: 1_800_000_000_000, askedMs: 1_799_999_999_000 },
   visit: {
     type: 'visit',

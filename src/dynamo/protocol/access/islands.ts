@@ -1,0 +1,94 @@
+/**
+ * A server in *island mode* reaches no majority, and serves its clients from its own replica. Default
+ * quorums then count only that server, for its own calls and for those of its clients.
+ * `store/peer/operations/island-mode.ts` decides when a server is an island.
+ *
+ * A ticket that an island issues may have stale grants. So it names the island's random id, and no
+ * other server accepts it. Nor does that server, once its island mode has ended. No clock and no list
+ * of devices is needed for that.
+ */
+import { equalBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { cutoffGraceMs } from '../../core/limits.ts'
+import { termsOf, type TicketTerms } from '../../core/members/ticket.ts'
+import { presencePrefix } from '../../core/room-key.ts'
+import { Machine } from '../machine/io.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import { islandsSince, type WireVersions } from '../wire/versions.ts'
+import type { Gate, GateParts } from './gate.ts'
+
+/** `expired` is a server that is still cut off, and whose replica is too old to decide on access. */
+export type IslandMode =
+  | { readonly state: 'connected' | 'expired'; readonly id?: undefined }
+  | { readonly state: 'island'; readonly id: string }
+
+/** A ticket names its island by a grant for a room, which opens no key, and which every release reads. */
+export const islandGrantPrefix = (id: string): string => `${presencePrefix}@island:${id}`
+const anyIsland = encodeUtf8(islandGrantPrefix(''))
+
+interface IslandsParts extends GateParts {
+  readonly gate: Gate
+  readonly wireVersions: WireVersions
+  readonly followers: { review(): void }
+}
+
+export class Islands extends Machine<IslandsParts> {
+  #mode: IslandMode = { state: 'connected' }
+  /** This peer if it is an island, or else the islands that this client is connected to. */
+  readonly servers: Set<PeerId> = new Set()
+
+  get mode(): IslandMode {
+    return this.#mode
+  }
+
+  /** True for a client's ticket that does not count at this peer now. */
+  refuses(terms: TicketTerms): boolean {
+    return this.#mode.state === 'expired' || isOfOtherIsland(terms, this.#mode.id)
+  }
+
+  enter(mode: IslandMode): void {
+    const { gate, self } = this.parts
+    this.#mode = mode
+    this.#note(self, mode.id)
+    for (const client of gate.clients.keys()) this.#tell(client)
+    // As after a cutoff, a client has a moment to show a new ticket.
+    this.io.at(this.nowMs + (mode.state === 'expired' ? 0 : cutoffGraceMs), () => {
+      for (const [client, { terms }] of gate.clients)
+        if (this.refuses(terms)) gate.disconnect(client)
+    })
+  }
+
+  connected(peer: PeerId): void {
+    if (this.#mode.state === 'island' && this.parts.gate.clients.has(peer)) this.#tell(peer)
+  }
+
+  disconnected(peer: PeerId): void {
+    this.servers.delete(peer)
+  }
+
+  /** `from` is a member. */
+  receive(from: PeerId, { island }: MessageOf<'island'>): void {
+    const terms = termsOf(this.parts.membership.record?.ticket)
+    if (terms?.role !== 'client') return
+    this.#note(from, island)
+    if (isOfOtherIsland(terms, island)) this.io.report({ type: 'cut-off', atMs: terms.issuedMs })
+  }
+
+  #note(server: PeerId, id: string | undefined): void {
+    if (id === undefined) this.servers.delete(server)
+    else this.servers.add(server)
+    this.parts.followers.review()
+  }
+
+  #tell(client: PeerId): void {
+    if (this.parts.wireVersions.with(client) >= islandsSince)
+      this.io.send(client, { type: 'island', island: this.#mode.id })
+  }
+}
+
+function isOfOtherIsland({ grants }: TicketTerms, id: string | undefined): boolean {
+  const named = grants.find(({ prefix }) => anyIsland.every((byte, at) => prefix[at] === byte))
+  if (named === undefined) return false
+  return id === undefined || !equalBytes(named.prefix, encodeUtf8(islandGrantPrefix(id)))
+}

@@ -1,0 +1,139 @@
+/**
+ * Puts a server into island mode (`dynamo/protocol/access/islands.ts`) while it reaches no majority.
+ *
+ * The right to do so is a lease, which the server renews by catching up with a majority. A mere
+ * connection renews nothing: a link that is up for a second may not bring the write that ends a
+ * client's access.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { IslandMode } from '../../../dynamo/protocol/access/islands.ts'
+import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
+import type { Peer } from '../../api/peer.ts'
+import { firstIntact } from '../../engine/disk/intact-rows.ts'
+import { pause } from '../../engine/runtime/wait.ts'
+import { cell, type Cell, type Live } from '../../support/live.ts'
+import { isDirect, runOf } from '../service/direct-link.ts'
+import { ReplicaAge, replicaAgeKey } from './replica-age.ts'
+
+export type IslandState = IslandMode['state']
+
+const waitsMs = { check: 250, renewal: 60_000, firstLease: 10_000 } as const
+
+const warnings = {
+  island: 'This machine reaches no majority, and serves its devices from its own replica.',
+  expired:
+    'This machine reaches no majority, and refuses all devices: its replica is older than ' +
+    'islandMs, its clock is behind that of its last run, or its disk takes no write.',
+  connected: 'This machine reaches a majority again.',
+  partial:
+    'islandMs has no effect: the cluster has more machines than replicas, so this machine lacks ' +
+    'some keys. Take a machine out of the cluster.'
+} as const
+
+export function islandModeOf(peer: Peer): IslandMode {
+  return isDirect(peer) ? runOf(peer).ringPeer.islands.mode : { state: 'connected' }
+}
+
+/** Lasts until the peer stops. A server without a lease gets a moment to take its first one. */
+export async function allowIslandMode(peer: Peer, leaseMs: number): Promise<Live<IslandState>> {
+  const { storage, clock } = runOf(peer)
+  const lease = new IslandLease(peer, leaseMs, await firstIntact(storage, [replicaAgeKey]))
+  await lease.save()
+  lease.keepChecking()
+  const untilMs = clock.monotonicMs() + waitsMs.firstLease
+  while (!lease.isValid && lease.state.snapshot() === 'connected' && clock.monotonicMs() < untilMs)
+    await pause(clock, waitsMs.check)
+  return lease.state
+}
+
+class IslandLease {
+  readonly state: Cell<IslandState> = cell<IslandState>('connected')
+  readonly #peer: Peer
+  readonly #leaseMs: number
+  /** The time between two renewals, and between two writes of the age. */
+  readonly #periodMs: number
+  readonly #age: ReplicaAge
+  /** Monotonic times. */
+  #caughtUpMs = -Infinity
+  #savedMs = -Infinity
+  #isSaving = false
+  /** If the age were not stored, each restart would begin with the same remainder of the lease. */
+  #isStored = false
+  #isPartial = false
+  #cancelCheck: (() => void) | undefined
+
+  constructor(peer: Peer, leaseMs: number, row: Uint8Array | undefined) {
+    this.#peer = peer
+    this.#leaseMs = leaseMs
+    this.#periodMs = Math.min(leaseMs / 20, waitsMs.renewal)
+    this.#age = new ReplicaAge(runOf(peer).clock, row, this.#periodMs + waitsMs.check)
+    peer.stopped().subscribe(reason => reason && this.#cancelCheck?.())
+  }
+
+  get isValid(): boolean {
+    return this.#isStored && this.#age.ms() + waitsMs.check < this.#leaseMs
+  }
+
+  keepChecking(): void {
+    if (this.#peer.stopped().snapshot() !== undefined) return
+    const { clock, ringPeer, options } = runOf(this.#peer)
+    this.#cancelCheck = clock.schedule(waitsMs.check, () => this.keepChecking())
+    const [{ replicas }, others] = [ringPeer.ring(), otherMembers(ringPeer)]
+    const isPartial = others.length >= replicas
+    if (isPartial && !this.#isPartial) options.logger.warn(warnings.partial)
+    this.#isPartial = isPartial
+    if (isPartial) return this.#enter('connected')
+
+    const needed = Math.min(Math.floor(replicas / 2), others.length)
+    const reached = others.filter(other => ringPeer.isReachable(other))
+    if (reached.length >= needed) {
+      this.#renew(reached, needed)
+      this.#enter('connected')
+    } else this.#enter(this.isValid ? 'island' : 'expired')
+    if (clock.monotonicMs() - this.#savedMs >= this.#periodMs) void this.save()
+  }
+
+  /** Never rejects. The storage reports its own failures. */
+  async save(): Promise<void> {
+    if (this.#isSaving) return
+    const { storage, clock } = runOf(this.#peer)
+    this.#isSaving = true
+    this.#savedMs = clock.monotonicMs()
+    const [written] = await Promise.allSettled([
+      storage.write([{ type: 'put', key: replicaAgeKey, value: this.#age.row(), reserveShare: 1 }])
+    ])
+    this.#isStored = written.status === 'fulfilled'
+    this.#isSaving = false
+  }
+
+  /** `needed` of the `reached` members make a majority with this one. */
+  #renew(reached: readonly PeerId[], needed: number): void {
+    const { ringPeer, driver, clock } = runOf(this.#peer)
+    const catchUp = ringPeer.member?.catchUp
+    if (catchUp === undefined) return
+    const isBack = this.state.snapshot() !== 'connected'
+    for (const other of reached)
+      if (isBack || clock.monotonicMs() - catchUp.completeAtMs(other) >= this.#periodMs)
+        if (!catchUp.isPending(other)) driver.step(() => catchUp.begin(other))
+    const newer = reached
+      .map(other => catchUp.completeAtMs(other))
+      .filter(atMs => atMs > this.#caughtUpMs)
+    const caughtUpMs = newer.sort((a, b) => b - a)[needed - 1]
+    if (caughtUpMs === undefined) return
+    this.#caughtUpMs = caughtUpMs
+    this.#age.caughtUp(caughtUpMs)
+    this.#savedMs = -Infinity
+  }
+
+  #enter(state: IslandState): void {
+    const { ringPeer, driver, random, options, clock } = runOf(this.#peer)
+    if (state !== ringPeer.islands.mode.state) {
+      const mode = state === 'island' ? { state, id: toHex(random.bytes(8)) } : { state }
+      driver.step(() => ringPeer.islands.enter(mode))
+    }
+    if (state === this.state.snapshot()) return
+    options.logger.warn(warnings[state], { at: new Date(clock.wallMs()).toISOString() })
+    this.state.set(state)
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * An upper bound on the time since this replica last had all writes of a majority.
+ *
+ * The age grows by the monotonic clock, and by each forward jump of the wall clock, which may be a
+ * suspension or the time between two runs. So setting the clock back gains nothing. A run that starts
+ * with a clock behind that of the last run cannot tell how long the machine was off. Its age is
+ * unknown until the clock is set.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { rowCodec, uint } from '../../../dynamo/protocol/wire/fields.ts'
+
+export const replicaAgeKey: Uint8Array = metaKey('replica-age')
+const ageRow = rowCodec('the age of a replica', { ageMs: uint(1), wallMs: uint(2) })
+
+/** A hardware clock counts whole seconds, and drifts from the system's. */
+const toleranceMs = 10_000
+
+export class ReplicaAge {
+  readonly #clock: Omit<Clock, 'schedule'>
+  #ageMs: number
+  /** The wall time, as a clock that is never set back would show it. */
+  #wallMs: number
+  #monotonicMs: number
+  #isDowntimeKnown = false
+
+  /** `unsavedMs` is how long the last run may have gone on after it wrote `row`. */
+  constructor(clock: Omit<Clock, 'schedule'>, row: Uint8Array | undefined, unsavedMs: number) {
+    const { ageMs = Infinity, wallMs = 0 } = ageRow.decode(row) ?? {}
+    this.#clock = clock
+    this.#ageMs = ageMs + unsavedMs
+    this.#wallMs = wallMs
+    this.#monotonicMs = clock.monotonicMs()
+  }
+
+  /** `Infinity` if the age is unknown. */
+  ms(): number {
+    this.#advance()
+    return this.#isDowntimeKnown ? this.#ageMs : Infinity
+  }
+
+  /** The replica has all writes from before this monotonic time. */
+  caughtUp(sinceMs: number): void {
+    this.#monotonicMs = this.#clock.monotonicMs()
+    this.#wallMs = this.#clock.wallMs()
+    this.#ageMs = this.#monotonicMs - sinceMs
+    this.#isDowntimeKnown = true
+  }
+
+  row(): Uint8Array {
+    this.#advance()
+    return ageRow.encode({
+      ageMs: Math.min(Math.ceil(this.#ageMs), Number.MAX_SAFE_INTEGER),
+      wallMs: Math.max(Math.floor(this.#wallMs), 0)
+    })
+  }
+
+  #advance(): void {
+    const [monotonicMs, wallMs] = [this.#clock.monotonicMs(), this.#clock.wallMs()]
+    const passedMs = Math.max(monotonicMs - this.#monotonicMs, wallMs - this.#wallMs)
+    this.#monotonicMs = monotonicMs
+    this.#wallMs += passedMs
+    this.#ageMs += passedMs
+    this.#isDowntimeKnown ||= wallMs >= this.#wallMs - toleranceMs
+  }
+}
