@@ -3,7 +3,7 @@
  * exit code. The only place that catches everything: an error reaches people as a sentence, never
  * as a stack trace.
  */
-import { trackAuthors, writingAs, type Via } from '../store/support/write-author.ts'
+import { trackAuthors, writingAs, type Via } from '../store/extension/write-author.ts'
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseInvocation, usageError } from './shell/invocation/arguments.ts'

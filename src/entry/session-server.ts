@@ -9,7 +9,7 @@ import {
   type SessionHandlerOptions
 } from '../app/session/handler.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
-import { limitUserConnections } from '../store/peer/operations/user-connections.ts'
+import { limitUserConnections } from '../app/session/user-connections.ts'
 
 export type { SessionHandler, SessionHandlerOptions } from '../app/session/handler.ts'
 

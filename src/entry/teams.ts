@@ -11,7 +11,7 @@ export type {
   HistoryState,
   ReadHistoryOptions
 } from '../app/model/history-types.ts'
-export type { Via } from '../store/support/write-author.ts'
+export type { Via } from '../store/extension/write-author.ts'
 export { collectionsOf } from '../app/model/collections.ts'
 export { defineModel } from '../app/model/define-model.ts'
 export type {

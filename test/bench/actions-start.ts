@@ -12,12 +12,7 @@ import { pageCodec } from '../../src/app/actions/inbox-value.ts'
 import { newId } from '../../src/app/actions/stored.ts'
 import { defineAction, serveActions } from '../../src/entry/actions.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
-import {
-  inboxGroupOf,
-  inboxGroups,
-  inboxList,
-  senderOf
-} from '../../src/store/support/action-keys.ts'
+import { inboxGroupOf, inboxGroups, inboxList, senderOf } from '../../src/app/keys/action-keys.ts'
 
 const { values } = parseArgs({
   options: {

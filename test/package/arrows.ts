@@ -138,7 +138,7 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'store/api/',
     'store/peer/operations/readable-values.ts',
     // A model's check is the one binding that the engine calls.
-    'store/peer/operations/write-check.ts',
+    'app/runtime/write-check.ts',
     'store/peer/collections/write-effect.ts',
     'store/peer/collections/json-codec.ts',
     'store/crdt/data-types.ts',
@@ -165,11 +165,11 @@ const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     // It edits entries with gets and puts of bytes, and reads teams and files out of backups.
     'app/runtime/json-faults.ts',
     'store/support/key-input.ts',
-    'store/support/rights-keys.ts',
+    'app/keys/rights-keys.ts',
     'store/support/same-data.ts',
     'store/support/user-name.ts',
-    'store/support/history-names.ts',
-    'store/support/write-author.ts',
+    'app/keys/history-names.ts',
+    'store/extension/write-author.ts',
     'store/peer/collections/formats.ts',
     'store/peer/collections/json-codec.ts',
     'store/crdt/actors.ts',

@@ -7,7 +7,7 @@
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
-import { actionsName, answersGroup } from '../../store/support/action-keys.ts'
+import { actionsName, answersGroup } from '../keys/action-keys.ts'
 import { backoffMs, pause } from '../../store/support/surroundings.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'

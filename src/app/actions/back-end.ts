@@ -11,7 +11,7 @@ import {
   partsOfSender,
   pauseKey,
   stuckList
-} from '../../store/support/action-keys.ts'
+} from '../keys/action-keys.ts'
 import { holdUpStop } from '../../store/support/before-stop.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
 import { endingWith } from '../runtime/stopping.ts'

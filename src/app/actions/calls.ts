@@ -1,7 +1,7 @@
 /** The public calls of `dynamesh/actions`. `docs/guides/actions.md` says how they work together. */
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { grantsOfSender, senderOf } from '../../store/support/action-keys.ts'
+import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { BackEnd } from './back-end.ts'

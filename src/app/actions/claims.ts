@@ -22,7 +22,7 @@ import {
   decisionKey,
   keptClaimsKey,
   releaseKey
-} from '../../store/support/action-keys.ts'
+} from '../keys/action-keys.ts'
 import { backoffMs, pause } from '../../store/support/surroundings.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { agreeIn } from '../agree/agree.ts'

@@ -5,7 +5,7 @@
  * afterwards.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { crashNotesKey } from '../../store/support/action-keys.ts'
+import { crashNotesKey } from '../keys/action-keys.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 
 /** Notes cost three requests, so they begin only when an action has needed that many rounds. */

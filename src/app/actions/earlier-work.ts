@@ -1,12 +1,12 @@
 /**
  * Finds the work that an action must not overtake. The outbox does the waiting
- * (`store/sync/outbox/waiting-actions.ts`), and knows its own writes. It has to be given the typed text,
+ * (`store/sync/outbox/dependent-writes.ts`), and knows its own writes. It has to be given the typed text,
  * and to be told of the parts that keep work elsewhere, as files do.
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { teamsActionName } from '../../store/support/action-keys.ts'
-import { awaited } from '../../store/support/awaited.ts'
+import { teamsActionName } from '../keys/action-keys.ts'
+import { awaited } from '../policy/awaited.ts'
 import { pause, type Surroundings } from '../../store/support/surroundings.ts'
 import type { StoredAction } from './stored.ts'
 

@@ -13,7 +13,7 @@ import {
   inboxList,
   stepKey,
   stuckList
-} from '../../store/support/action-keys.ts'
+} from '../keys/action-keys.ts'
 import { pause, realSurroundings } from '../../store/support/surroundings.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'

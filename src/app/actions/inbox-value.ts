@@ -12,7 +12,7 @@ import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { removalMark } from '../../store/support/removal-keys.ts'
+import { removalMark } from '../keys/removal-keys.ts'
 import { actionOf, anyJson, elementsIn, inOrder, lifted, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]

@@ -1,7 +1,7 @@
 /** How a back end finds the answers to some actions of one device. */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { answersList } from '../../store/support/action-keys.ts'
+import { answersList } from '../keys/action-keys.ts'
 import { textOf } from '../../store/support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 

@@ -8,7 +8,7 @@ import { md5 } from '../../dynamo/core/bytes/hash.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { visitorsMax } from '../../dynamo/core/limits.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
-import { actionsName } from '../../store/support/action-keys.ts'
+import { actionsName } from '../keys/action-keys.ts'
 import { utf8 } from '../../store/support/text.ts'
 import type { ProposerParts } from '../agree/paxos.ts'
 

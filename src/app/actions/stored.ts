@@ -16,7 +16,7 @@ export interface StoredAction {
   readonly input: unknown
   /**
    * The kinds of parts, such as `'file'`, whose earlier work it waits for. The outbox sends no value
-   * before that is through (`store/sync/outbox/waiting-actions.ts`), so back ends need not know the field.
+   * before that is through (`store/sync/outbox/dependent-writes.ts`), so back ends need not know the field.
    */
   readonly waitsFor?: readonly string[]
   /**
@@ -30,7 +30,7 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
-   * The name of an action whose answer a restore has taken (`store/sync/outbox/kept-actions.ts`). Its `name`
+   * The name of an action whose answer a restore has taken (`app/policy/kept-actions.ts`). Its `name`
    * is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
    */
   readonly lost?: string

@@ -3,7 +3,7 @@
  * (`operator.ts`), tells their pages, and follows the operator's orders.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { answersList, jobSenderPrefix, stuckList } from '../../store/support/action-keys.ts'
+import { answersList, jobSenderPrefix, stuckList } from '../keys/action-keys.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { orderItem, orders, type StuckNote } from './operator.ts'
 import { readAnswers } from './read-answers.ts'

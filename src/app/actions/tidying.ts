@@ -9,7 +9,7 @@
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { answersList, inboxGroupOf, inboxList } from '../../store/support/action-keys.ts'
+import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { WrittenAnswer } from './action-run.ts'
 import { recordExpiry, type RunParts, type Sender } from './attempt.ts'

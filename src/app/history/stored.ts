@@ -3,7 +3,7 @@ import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { hashOf } from '../model/ids.ts'
-import { historyOfName } from '../../store/support/history-names.ts'
+import { historyOfName } from '../keys/history-names.ts'
 import type { HistoryLine } from '../model/history-types.ts'
 
 export interface StoredLine extends Omit<HistoryLine, 'id' | 'before' | 'after'> {

@@ -5,7 +5,7 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hasLabels } from '../../dynamo/core/members/grants.ts'
 import type { EntryWrite } from '../../store/api/collections.ts'
-import { judgeOn } from '../../store/peer/operations/write-check.ts'
+import { judgeOn } from '../runtime/write-check.ts'
 import type { Call } from './call.ts'
 
 /** Throws `ERR_REJECTED` or `ERR_DEFERRED`. Without `siblings`, the write replaces what was read. */

@@ -3,7 +3,7 @@
  * within their limits? Then the route checks the grants and answers by the peer's public calls.
  */
 import type { Peer } from '../../store/api/peer.ts'
-import { writingAs } from '../../store/support/write-author.ts'
+import { writingAs } from '../../store/extension/write-author.ts'
 import { Accounts, type Admission } from './accounts.ts'
 import { readBody } from './body.ts'
 import type { Call } from './call.ts'

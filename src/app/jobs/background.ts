@@ -1,11 +1,11 @@
 /** Starts the background work that a back end declares. One that declares none pays nothing. */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { noteWrites } from '../../store/peer/operations/write-check.ts'
+import { noteWrites } from '../runtime/write-check.ts'
 import { backedUp } from '../../store/support/backed-up.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
-import { trackAuthors } from '../../store/support/write-author.ts'
+import { trackAuthors } from '../../store/extension/write-author.ts'
 import { printFailure } from '../actions/calls.ts'
 import { jobStarts } from '../actions/job-starts.ts'
 import { deriveDeclared, type DeclaredDerivation } from '../derive/declared.ts'

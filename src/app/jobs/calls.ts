@@ -1,8 +1,8 @@
 /** Calls the function of a job or a hook, with the steps, the time and the stuck list of actions. */
 import { actionStepMsMax, stuckJobsMax } from '../../dynamo/core/limits.ts'
-import { jobSenderPrefix } from '../../store/support/action-keys.ts'
+import { jobSenderPrefix } from '../keys/action-keys.ts'
 import type { Lane } from '../runtime/lanes.ts'
-import { writingAs, type Author } from '../../store/support/write-author.ts'
+import { writingAs, type Author } from '../../store/extension/write-author.ts'
 import { recordExpiry, runSteps, type History } from '../actions/attempt.ts'
 import { Steps } from '../actions/steps.ts'
 import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'

@@ -4,9 +4,9 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
-import { noteWrites } from '../../store/peer/operations/write-check.ts'
+import { noteWrites } from '../runtime/write-check.ts'
 import { pause } from '../../store/support/surroundings.ts'
-import { trackAuthors } from '../../store/support/write-author.ts'
+import { trackAuthors } from '../../store/extension/write-author.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import { ChangeNoter } from './noter.ts'

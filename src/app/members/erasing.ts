@@ -5,7 +5,7 @@
 import { cutoffGraceMs } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { utf8 } from '../../store/support/text.ts'
-import { writingAs } from '../../store/support/write-author.ts'
+import { writingAs } from '../../store/extension/write-author.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { listOf, randomDigits } from '../model/ids.ts'
 import { finishLeftWork, type Worker } from '../runtime/left-work.ts'

@@ -2,7 +2,7 @@
 import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
-import { teamsActionName } from '../../store/support/action-keys.ts'
+import { teamsActionName } from '../keys/action-keys.ts'
 import { userGroup } from '../model/ids.ts'
 import type { AppRules, CheckedRules } from '../model/rules.ts'
 import type { TeamMember, TeamSummary } from './types.ts'

@@ -4,7 +4,7 @@
  * while it runs, and any back end settles the team of a note that stays.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
-import { removalMark } from '../../store/support/removal-keys.ts'
+import { removalMark } from '../keys/removal-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { randomDigits } from '../model/ids.ts'
 import { finishLeftWork, type Worker } from '../runtime/left-work.ts'

@@ -1,6 +1,6 @@
 /** The public types of an entry's history. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Via } from '../../store/support/write-author.ts'
+import type { Via } from '../../store/extension/write-author.ts'
 
 /** The option `history` of a collection in a model. */
 export interface HistoryOptions {

@@ -1,7 +1,7 @@
 /** Whose space a list, a key or a group of files takes. */
 import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite } from '../../dynamo/core/write-check.ts'
-import { withoutHistory } from '../../store/support/history-names.ts'
+import { withoutHistory } from '../keys/history-names.ts'
 import { teamOfName } from '../model/ids.ts'
 import type { CheckedRules } from '../model/rules.ts'
 

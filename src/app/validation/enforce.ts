@@ -2,7 +2,7 @@
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Judge } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { checkWrites } from '../../store/peer/operations/write-check.ts'
+import { checkWrites } from '../runtime/write-check.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { spaceJudge } from '../quota/check.ts'
 import { Counts } from '../quota/counts.ts'

@@ -8,7 +8,7 @@ import type { CheckedWrite, Judge, Verdict } from '../../dynamo/core/write-check
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
 import { endingOf } from '../../store/support/own-id.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
-import { isHistory } from '../../store/support/history-names.ts'
+import { isHistory } from '../keys/history-names.ts'
 import type { Access } from '../model/access.ts'
 import type { CheckedRules } from '../model/rules.ts'
 import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'

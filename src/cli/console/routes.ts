@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { valueBytesMax } from '../../dynamo/core/limits.ts'
-import { writingAs } from '../../store/support/write-author.ts'
+import { writingAs } from '../../store/extension/write-author.ts'
 import { operatorOf } from '../access/actions-operator.ts'
 import type { BrowseAnswer } from './pass.ts'
 import { addEntry, deleteEntry, editEntry, openEntry } from './entries.ts'

@@ -3,7 +3,7 @@
  * they only keep a crash from leaving index entries, or the passkeys of a deleted user, for ever.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
-import { accountRemovalMark, signUpMark } from '../../store/support/removal-keys.ts'
+import { accountRemovalMark, signUpMark } from '../../app/keys/removal-keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'
 

@@ -3,7 +3,7 @@
  * transactions and stops would lose those rows, so the stop sends them first.
  */
 import type { Peer } from '../../store/api/peer.ts'
-import { actionsName } from '../../store/support/action-keys.ts'
+import { actionsName } from '../../app/keys/action-keys.ts'
 import { holdUpStop, type BeforeStop } from '../../store/support/before-stop.ts'
 
 const checkEveryMs = 100

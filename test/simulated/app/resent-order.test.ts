@@ -6,7 +6,7 @@ import { checkedRules } from '../../../src/app/model/rules.ts'
 import type { TakenWrite } from '../../../src/dynamo/core/write-check.ts'
 import { json, number, record, text } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
-import { noteWrites } from '../../../src/store/peer/operations/write-check.ts'
+import { noteWrites } from '../../../src/app/runtime/write-check.ts'
 import { checkedFirm } from './checked-firm.ts'
 
 const roles = { boss: { jobs: 'write', members: 'manage' } } as const

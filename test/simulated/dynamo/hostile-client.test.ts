@@ -29,7 +29,7 @@ import {
 } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
-import { checkWrites } from '../../../src/store/peer/operations/write-check.ts'
+import { checkWrites } from '../../../src/app/runtime/write-check.ts'
 import { messagesByType } from '../../setup/message-arbitraries.ts'
 import { guardedCluster, idOf, own } from '../authority.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'

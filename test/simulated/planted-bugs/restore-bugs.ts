@@ -69,7 +69,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'lost-action-is-not-listed',
     breaks: 'an answered action goes with the backup, without a word',
-    file: 'store/sync/outbox/kept-actions.ts',
+    file: 'app/policy/kept-actions.ts',
     find: 'lost.length > 0',
     replace: 'lost.length < 0',
     foundBy
@@ -77,7 +77,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'action-overtakes-resent-writes',
     breaks: 'an action is decided before the lost writes that it needs are back',
-    file: 'store/sync/outbox/waiting-actions.ts',
+    file: 'store/sync/outbox/dependent-writes.ts',
     find: 'if (this.isPaused) return true',
     replace: '',
     foundBy

@@ -228,7 +228,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'inbox-grant-covers-more',
     breaks: 'a device writes inboxes whose ids continue its own',
-    file: 'store/support/action-keys.ts',
+    file: 'app/keys/action-keys.ts',
     find: 'sender], exact: true, read',
     replace: 'sender], read',
     foundBy: 'unit/app/actions.test.ts'
@@ -284,7 +284,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'restore-pauses-nobody',
     breaks: 'a restore runs done actions again',
-    file: 'store/sync/device/restore-pause.ts',
+    file: 'app/policy/restore-pause.ts',
     find: 'if (isDue) {',
     replace: 'if (isDue && nowMs < 0) {',
     foundBy: foundByOnce

@@ -19,7 +19,7 @@ import {
   begunList,
   inboxGroupOf,
   inboxList
-} from '../../../src/store/support/action-keys.ts'
+} from '../../../src/app/keys/action-keys.ts'
 import { patienceMs } from '../../setup/patience.ts'
 
 const patient = { timeout: patienceMs, interval: 5 }

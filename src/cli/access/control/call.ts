@@ -19,7 +19,7 @@ import {
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../dynamo/core/limits.ts'
-import { currentAuthor } from '../../../store/support/write-author.ts'
+import { currentAuthor } from '../../../store/extension/write-author.ts'
 import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/frame.ts'
 import type { Plain } from '../../../platforms/nodejs/control/plain.ts'
 

@@ -1,6 +1,6 @@
 /** An app's model: which type the entries of each list have. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { isHistory } from '../../../store/support/history-names.ts'
+import { isHistory } from '../../../app/keys/history-names.ts'
 import type { CheckedRules } from '../../../app/model/rules.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Collection, CollectionOptions } from '../../../store/api/collections.ts'

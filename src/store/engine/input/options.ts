@@ -2,7 +2,7 @@
  * The options of a peer and of its requests: read once, checked once, all problems reported
  * together.
  */
-import { isStep } from '../../support/write-step.ts'
+import { isStep } from '../../extension/write-step.ts'
 import { type RequestId, isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
   clusterKeysMax,
@@ -24,7 +24,7 @@ import type { UserLimit } from '../../../dynamo/core/members/user-limit.ts'
 import type { WriteCheck } from '../../../dynamo/core/write-check.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
-import { currentAuthor, type Author } from '../../support/write-author.ts'
+import { currentAuthor, type Author } from '../../extension/write-author.ts'
 import { iceServersOption, type IceServersOption } from './ice-servers.ts'
 import { proxiesOption } from './proxies.ts'
 import { relaysOption } from './relays.ts'
@@ -70,9 +70,9 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
-  /** It is here so that it lasts through all runs of the peer (`operations/write-check.ts`). */
+  /** It is here so that it lasts through all runs of the peer (`app/runtime/write-check.ts`). */
   readonly writeCheck: WriteCheck
-  /** Likewise (`operations/user-connections.ts`). */
+  /** Likewise (`app/session/user-connections.ts`). */
   readonly userLimit: UserLimit
   /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
   readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
@@ -326,7 +326,7 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
   readonly isMade?: boolean
-  /** See `store/support/write-step.ts`. */
+  /** See `store/extension/write-step.ts`. */
   readonly isStep?: true | undefined
   /** Writes that the calling tab has from its HTML, and has made the edit to. */
   readonly rendered?: readonly SupersededWrite[]

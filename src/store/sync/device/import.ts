@@ -19,7 +19,7 @@ import {
 } from '../../engine/driver/backed-up-state.ts'
 import { delivered, mergeAll } from '../../engine/driver/foreign-copies.ts'
 import type { Requests } from '../requests/requests.ts'
-import { RestorePause } from './restore-pause.ts'
+import { RestorePause } from '../../../app/policy/restore-pause.ts'
 
 export async function importBackup(
   parts: MemberRun,

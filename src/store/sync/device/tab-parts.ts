@@ -1,7 +1,7 @@
 /** The parts that one tab has added, and that tab's answers to the running peer. */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { awaited, type Foundings } from '../../support/awaited.ts'
+import { awaited, type Foundings } from '../../../app/policy/awaited.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 

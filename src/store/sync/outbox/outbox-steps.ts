@@ -7,11 +7,11 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { EntryMaker } from './entry-maker.ts'
 import type { Invariants } from './invariants.ts'
-import type { KeptActions } from './kept-actions.ts'
+import type { KeptActions } from '../../../app/policy/kept-actions.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
 import type { TakenCalls } from './taken-calls.ts'
-import type { WaitingActions } from './waiting-actions.ts'
+import type { WaitingActions } from './dependent-writes.ts'
 
 export interface OutboxSteps {
   /** See `Outbox.isDevice`. */

@@ -32,7 +32,7 @@ import { EntryMaker } from './entry-maker.ts'
 import { Waiting } from './entry-state.ts'
 import { FailedWrites } from './failed-writes.ts'
 import { Invariants } from './invariants.ts'
-import { KeptActions } from './kept-actions.ts'
+import { KeptActions } from '../../../app/policy/kept-actions.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
@@ -45,7 +45,7 @@ import { forgetOldest, isKeptForRestore, mayHaveBeenReaped } from './retention.t
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
-import { WaitingActions } from './waiting-actions.ts'
+import { WaitingActions } from './dependent-writes.ts'
 
 /** What the outbox tells the local view. */
 export interface OutboxView {

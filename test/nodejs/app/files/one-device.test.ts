@@ -8,7 +8,7 @@ import { actionsOf, defineAction, refuse, serveActions } from '../../../../src/e
 import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
 import { text } from '../../../../src/entry/public.ts'
 import { testCluster } from '../../../../src/entry/testing.ts'
-import { senderOf } from '../../../../src/store/support/action-keys.ts'
+import { senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { realSurroundings } from '../../../../src/store/support/surroundings.ts'
 import { until } from '../../../setup/until.ts'
 import { areEqual, blobOf, code, refusal, sent, serve } from './file-server.ts'

@@ -10,7 +10,7 @@ import {
 import { encrypted, text, type Peer } from '../../../../src/entry/public.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { testApp, type TestAppOptions } from '../../../../src/entry/testing.ts'
-import { writingAs } from '../../../../src/store/support/write-author.ts'
+import { writingAs } from '../../../../src/store/extension/write-author.ts'
 import { until } from '../../../setup/until.ts'
 import { boiler, model, type Job } from './firm.ts'
 

@@ -11,7 +11,7 @@ import {
 import { sessionHandler, type SessionHandlerOptions } from '../../../../src/entry/session-server.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
-import { grantsOfSender, senderOf } from '../../../../src/store/support/action-keys.ts'
+import { grantsOfSender, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { until } from '../../../setup/until.ts'
 import { errorOf, nextEvent } from '../../../setup/peers.ts'
 import { patienceMs } from '../../../setup/patience.ts'

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { PageActions } from '../../../../src/app/actions/page.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { keyText } from '../../../../src/simulation/cluster/trace.ts'
-import { senderOf } from '../../../../src/store/support/action-keys.ts'
+import { senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 
 test('an action makes at most ten requests one after another, and waits for no timer', async () => {

@@ -10,7 +10,7 @@ import {
   inboxGroupOf,
   inboxList,
   senderOf
-} from '../../../../src/store/support/action-keys.ts'
+} from '../../../../src/app/keys/action-keys.ts'
 import { addOne, countsOf, dayMs, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

@@ -5,7 +5,7 @@ import { defineAction } from '../../../../src/app/actions/definition.ts'
 import type { Actions } from '../../../../src/app/actions/types.ts'
 import { toMapKey } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { text, type Live, type Peer, type SyncState } from '../../../../src/entry/public.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../../src/store/support/action-keys.ts'
+import { inboxGroupOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { Stage } from './stage.ts'
 
 const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })

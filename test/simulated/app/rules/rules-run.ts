@@ -31,7 +31,7 @@ import {
   inboxList,
   senderOf,
   stuckList
-} from '../../../../src/store/support/action-keys.ts'
+} from '../../../../src/app/keys/action-keys.ts'
 import { pause } from '../../../../src/store/support/surroundings.ts'
 import { RunCounts } from './run-counts.ts'
 import { Seat } from './seat.ts'

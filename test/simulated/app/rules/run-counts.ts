@@ -1,6 +1,6 @@
 /** Counts the runs of each `apply`, and of the step that sends its mail. */
 import type { Applying } from '../../../../src/app/actions/definition.ts'
-import { stepKey } from '../../../../src/store/support/action-keys.ts'
+import { stepKey } from '../../../../src/app/keys/action-keys.ts'
 import type { Key } from './thinned-keys.ts'
 
 export class RunCounts {

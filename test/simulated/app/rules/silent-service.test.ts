@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { defineAction } from '../../../../src/app/actions/definition.ts'
 import { newId } from '../../../../src/app/actions/stored.ts'
 import { actionTurnsMax } from '../../../../src/dynamo/core/limits.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../../src/store/support/action-keys.ts'
+import { inboxGroupOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { doing } from './shop.ts'
 import { Stage } from './stage.ts'
 

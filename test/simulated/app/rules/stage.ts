@@ -9,7 +9,7 @@ import type { ClusterOptions } from '../../../../src/simulation/cluster/cluster.
 import type { PeerProfile } from '../../../../src/simulation/cluster/peer-parts.ts'
 import type { TicketGrant } from '../../../../src/store/api/access.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
-import { senderOf } from '../../../../src/store/support/action-keys.ts'
+import { senderOf } from '../../../../src/app/keys/action-keys.ts'
 import type { Surroundings } from '../../../../src/store/support/surroundings.ts'
 import { authority, GuardedCluster } from '../../authority.ts'
 

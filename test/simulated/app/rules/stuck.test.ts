@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { defineAction, refuse } from '../../../../src/app/actions/definition.ts'
 import { operateActions } from '../../../../src/app/actions/operator.ts'
 import { problemsOfDevice, stateOfDevice } from '../../../../src/app/session/all-work.ts'
-import { answersList, senderOf, stuckList } from '../../../../src/store/support/action-keys.ts'
+import { answersList, senderOf, stuckList } from '../../../../src/app/keys/action-keys.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

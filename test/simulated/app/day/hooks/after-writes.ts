@@ -20,7 +20,7 @@ import {
   prefixes
 } from '../../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { mergedValue } from '../../../../../src/store/peer/collections/write-effect.ts'
-import { noteWrites } from '../../../../../src/store/peer/operations/write-check.ts'
+import { noteWrites } from '../../../../../src/app/runtime/write-check.ts'
 import { pause } from '../../../../../src/store/support/surroundings.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Ledger } from '../ledger.ts'

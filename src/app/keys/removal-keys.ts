@@ -5,7 +5,7 @@
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { partsOfSender } from './action-keys.ts'
-import { textOf } from './text.ts'
+import { textOf } from '../../store/support/text.ts'
 
 /** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
 export const removalMark = '-de1e7e'

@@ -4,8 +4,8 @@
  * photo and the report are on the server. So every sync state counts it as unsent, and once it is
  * sent, nothing is left for her device to do. Nothing waits for an action, so no circle can form.
  */
-import { removesOnlyOthers } from '../../support/removal-keys.ts'
-import { awaited } from '../../support/awaited.ts'
+import { removesOnlyOthers } from '../../../app/keys/removal-keys.ts'
+import { awaited } from '../../../app/policy/awaited.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { within } from '../../engine/runtime/wait.ts'

@@ -4,8 +4,8 @@
  */
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { utf8 } from './text.ts'
-import { userInKey, userOfKey } from './user-name.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { userInKey, userOfKey } from '../../store/support/user-name.ts'
 
 /** The collection of the inboxes, and the room in which the back ends meet. */
 export const actionsName = '@actions'

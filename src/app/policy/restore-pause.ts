@@ -6,16 +6,16 @@
  * for its writes in another way: its inbox is merged last. No backup says what kind of peer has made
  * it, so that is told from its entries.
  */
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { isStoreError } from '../../../dynamo/core/errors.ts'
-import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
-import { actionsName, pausedBy, pauseKey } from '../../support/action-keys.ts'
-import { isInboxKey } from '../../support/inbox-key.ts'
-import { textOf, utf8 } from '../../support/text.ts'
-import type { Run } from '../../engine/driver/run.ts'
-import { checkRequestOptions } from '../../engine/input/options.ts'
-import type { Requests } from '../requests/requests.ts'
-import type { BackupEntry } from './backup-format.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { actionsName, pausedBy, pauseKey } from '../keys/action-keys.ts'
+import { isInboxKey } from '../../store/support/inbox-key.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import type { Run } from '../../store/engine/driver/run.ts'
+import { checkRequestOptions } from '../../store/engine/input/options.ts'
+import type { Requests } from '../../store/sync/requests/requests.ts'
+import type { BackupEntry } from '../../store/sync/device/backup-format.ts'
 
 /**
  * The pause outlasts the restore, because the next server's backup may follow. It is set again now

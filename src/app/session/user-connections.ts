@@ -1,9 +1,9 @@
 /** Bounds the open connections of each user, so that a few accounts cannot take all of a server's. */
-import type { TicketTerms } from '../../../dynamo/core/members/ticket.ts'
-import { answersList, partsOfSender } from '../../support/action-keys.ts'
-import { textOf } from '../../support/text.ts'
-import type { Peer } from '../../api/peer.ts'
-import { isDirect, runOf } from '../service/direct-link.ts'
+import type { TicketTerms } from '../../dynamo/core/members/ticket.ts'
+import { answersList, partsOfSender } from '../keys/action-keys.ts'
+import { textOf } from '../../store/support/text.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { isDirect, runOf } from '../../store/peer/service/direct-link.ts'
 
 /** Each admission asks about all connected clients, and a ticket may have a thousand grants. */
 const users = new WeakMap<TicketTerms, string | undefined>()

@@ -1,14 +1,14 @@
 /** What a back end needs of its peer to check the writes of clients (`dynamo/core/write-check.ts`). */
-import type { PeerId, RequestId } from '../../../dynamo/core/identifiers.ts'
-import type { Grant } from '../../../dynamo/core/members/grants.ts'
-import { unknownDot } from '../../../dynamo/core/versions/dot.ts'
-import { emptyRecord, expiring, type Sibling } from '../../../dynamo/core/versions/record.ts'
-import type { Judge, Noter, Verdict } from '../../../dynamo/core/write-check.ts'
-import { verdictsSince } from '../../../dynamo/protocol/wire/versions.ts'
-import type { EntryWrite } from '../../api/collections.ts'
-import type { Peer } from '../../api/peer.ts'
-import type { SiblingInfo } from '../../api/requests.ts'
-import { linkOf, runOf } from '../service/direct-link.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import type { Grant } from '../../dynamo/core/members/grants.ts'
+import { unknownDot } from '../../dynamo/core/versions/dot.ts'
+import { emptyRecord, expiring, type Sibling } from '../../dynamo/core/versions/record.ts'
+import type { Judge, Noter, Verdict } from '../../dynamo/core/write-check.ts'
+import { verdictsSince } from '../../dynamo/protocol/wire/versions.ts'
+import type { EntryWrite } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { linkOf, runOf } from '../../store/peer/service/direct-link.ts'
 
 /** From now on, the peer asks `judge` before it coordinates the put of a client. */
 export function checkWrites(peer: Peer, judge: Judge | undefined): void {

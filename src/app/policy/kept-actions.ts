@@ -2,17 +2,17 @@
  * The last actions that this device has sent. An answered action leaves its inbox, so no spare copy
  * has it. If a restore takes its effects, only these rows have what the user had entered.
  */
-import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../../dynamo/core/limits.ts'
-import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
-import { maximalSiblings, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
-import type { Storage } from '../../../dynamo/ports/storage.ts'
-import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
-import { answersList, inboxGroupOf, inboxList } from '../../support/action-keys.ts'
-import { keyBytes } from '../../support/key-input.ts'
-import { textOf, utf8 } from '../../support/text.ts'
-import { intactRows } from '../../engine/disk/intact-rows.ts'
-import type { Write } from './entry.ts'
-import type { SenderParts } from './sender.ts'
+import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
+import type { Storage } from '../../dynamo/ports/storage.ts'
+import { metaKey } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { intactRows } from '../../store/engine/disk/intact-rows.ts'
+import type { Write } from '../../store/sync/outbox/entry.ts'
+import type { SenderParts } from '../../store/sync/outbox/sender.ts'
 
 /** The fields of `app/actions/stored.ts` that matter here. */
 interface Action {
