@@ -104,6 +104,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'browsers behind NATs keep a list with only a relay; needs root',
     needsBuild: true
   },
+  box: {
+    script: 'box/run.ts',
+    shows: 'a restaurant works on its box while the uplink is cut; needs root'
+  },
   phone: {
     script: 'networks/phone-run.ts',
     shows: 'a phone joins the demo by its QR code, and a neighbour does not; needs root',

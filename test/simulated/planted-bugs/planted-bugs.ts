@@ -15,6 +15,7 @@ import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
 import { friendsBugs } from './friends-bugs.ts'
+import { boxBugs } from './box-bugs.ts'
 import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -35,6 +36,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...teamBugs,
   ...modelBugs,
   ...hookBugs,
+  ...boxBugs,
   ...editBugs,
   ...excuseBugs,
   ...presenceBugs,

@@ -22,6 +22,7 @@ import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import {
+  firstSeedWithBox,
   firstSeedWithHooks,
   firstSeedWithRules,
   firstSeedWithStream,
@@ -156,6 +157,7 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
     return isFound
   }
   const days = [
+    [bug.box, firstSeedWithBox],
     [bug.hooks, firstSeedWithHooks],
     [bug.stream, firstSeedWithStream],
     [bug.model, firstSeedWithRules],

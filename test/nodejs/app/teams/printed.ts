@@ -8,7 +8,8 @@ import { readmeBlocks } from '../../../setup/readme-blocks.ts'
 const guides = new Set([
   'docs/guides/teams.md',
   'docs/guides/own-back-end.md',
-  'docs/guides/firm.md'
+  'docs/guides/firm.md',
+  'docs/guides/edge.md'
 ])
 
 /** Imports a file of a guide, with the source in place of the package. */

@@ -19,7 +19,8 @@ export function openApp(openers: Openers): Promise<Session | undefined> {
 export function serveApp(
   peer: Peer,
   signer: GuardedCluster,
-  login: (request: Request) => Promise<Login | undefined>
+  login: (request: Request) => Promise<Login | undefined>,
+  lifetimeMs?: number
 ): SessionHandler {
   return sessionHandlerOn(
     { issueTicket: (_key, terms) => signer.ticket(terms), authorityOf: () => authority },
@@ -28,6 +29,7 @@ export function serveApp(
       key: 'simulated',
       path: '/api/mesh',
       login,
+      lifetimeMs,
       onError() {}
     }
   )

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { sample } from '../../../setup/sample.ts'
 import { runDay } from './day.ts'
 import {
+  firstSeedWithBox,
   firstSeedWithHooks,
   firstSeedWithRestores,
   firstSeedWithRules,
@@ -55,6 +56,19 @@ test.each([firstSeedWithHooks, firstSeedWithHooks + 1])(
     expect(counts['hooks checked: the line of an edit']).toBeGreaterThan(0)
   }
 )
+
+test('a box serves its site without the uplink, and a removed member only until it is back', async () => {
+  const { problems, counts } = await runDay(firstSeedWithBox)
+  expect(problems).toEqual([])
+  expect(counts['box checked: the site works']).toBe(2)
+  expect(counts['box: a removed member is served within the bound']).toBeGreaterThan(0)
+})
+
+test('a box ends stale rights after islandMs, across a restart and a clock that is set back', async () => {
+  const { problems, counts } = await runDay(firstSeedWithBox + 3)
+  expect(problems).toEqual([])
+  expect(counts['box: a removed member is served within the bound']).toBeGreaterThan(0)
+})
 
 test('a file that a restore has lost is sent again, though its grant comes back only later', async () => {
   expect((await runDay(9_400_258)).problems).toEqual([])

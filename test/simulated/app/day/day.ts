@@ -13,6 +13,7 @@ import { Scene } from './scene.ts'
 import { Servers } from './servers.ts'
 import { Site } from './site.ts'
 import { loseAtLast, streamFaults } from './backup/events.ts'
+import { boxFaults, playOutage, stepsWithBox } from './box/outage.ts'
 import { ChangedPage } from './teams/changed-page.ts'
 import { changeByBackEnd, foundOffice, teamFaults } from './teams/events.ts'
 import { Rights } from './teams/rights.ts'
@@ -80,7 +81,7 @@ async function play(world: World): Promise<void> {
   const kinds = faultsOfDay(scene)
   const later = (act: () => void): void =>
     scene.after(500 + scene.random.below(10_000), () => scene.isEnding || act())
-  for (let step = 0; step < steps; step++) {
+  for (let step = 0; step < (scene.hasBox ? stepsWithBox : steps); step++) {
     for (const device of devices) comeBack(device)
     const [device, [kind, fault]] = [scene.pick(devices), scene.pick(kinds)]
     restoreOften(world, step, later)
@@ -88,6 +89,7 @@ async function play(world: World): Promise<void> {
     // Rules are hardest to judge where edits meet.
     if (scene.hasRules) work(scene.pick(devices))
     else if (scene.hasTeams && scene.oneIn(4)) changeByBackEnd(world)
+    if (scene.hasBox) await playOutage(world, step)
     if (!scene.oneIn(3) && fault(world, device, later)) scene.count(`fault: ${kind}`)
     await scene.pass(scene.pick([10, 100, 400, 1000, 3000]))
     // Otherwise most of the day would pass without a server.
@@ -124,6 +126,7 @@ function addDevices(world: World): void {
 
 /** A day has only some of the kinds of faults, so that some days have many of the same kind. */
 function faultsOfDay(scene: Scene): readonly (readonly [string, Fault])[] {
+  if (scene.hasBox) return Object.entries(boxFaults)
   const kinds = Object.entries(faults).filter(() => scene.oneIn(scene.hasTeams ? 3 : 2))
   kinds.push(['offline', faults.offline])
   if (scene.hasRules) kinds.push(...Object.entries(orderFaults).filter(() => !scene.oneIn(3)))

@@ -32,7 +32,8 @@ export const dayChecks = {
   'CALL-OVERTAKEN': 'the changes of one entry reach the hook in order',
   'TOLD-TOO-SOON': 'a lost machine takes back no number, no mail and no answer',
   'FALSE-OK': 'a backup that says "ok" can be restored',
-  'NOT-FENCED': 'a replaced machine writes no further piece'
+  'NOT-FENCED': 'a replaced machine writes no further piece',
+  STRANDED: 'without the uplink, the users at a box keep writing, and see each other'
 } as const
 
 /** In the days before it, all work and all faults are of other kinds, and so meet more often. */
@@ -45,6 +46,8 @@ export const firstSeedWithRestores = 15_000_001
 export const firstSeedWithStream = 20_000_001
 /** From here on, the orders have a history and a hook. Even days have a stream, odd ones three servers. */
 export const firstSeedWithHooks = 30_000_001
+/** From here on, one of the three machines of such a day is a box, which loses its uplink. */
+export const firstSeedWithBox = 40_000_001
 
 export type DayCheck = keyof typeof dayChecks
 
@@ -63,6 +66,10 @@ export class Scene {
   readonly showsEntries: boolean
   readonly hasHooks: boolean
   readonly hasSmallBacklog: boolean
+  readonly hasBox: boolean
+  /** True if the outage outlasts the box's `islandMs`. */
+  readonly hasShortLease: boolean
+  readonly islandMs: number
   /** The realm of the servers, whose clocks are right. */
   readonly realm: Realm
   /** How often each kind of work, each fault and each excuse happened. */
@@ -79,7 +86,10 @@ export class Scene {
     this.hasTeams = seed >= firstSeedWithTeams
     this.hasHooks = seed >= firstSeedWithHooks
     this.hasSmallBacklog = seed % 5 === 0
-    this.hasStream = this.hasHooks ? seed % 2 === 0 : seed >= firstSeedWithStream
+    this.hasBox = seed >= firstSeedWithBox
+    this.hasShortLease = seed % 4 === 0
+    this.islandMs = this.hasShortLease ? 55_000 : 3_600_000
+    this.hasStream = this.hasHooks ? seed % 2 === 0 && !this.hasBox : seed >= firstSeedWithStream
     this.hasRules = this.hasStream && !this.hasHooks ? seed % 3 === 0 : seed >= firstSeedWithRules
     this.hasManyRestores = seed >= firstSeedWithRestores && seed < firstSeedWithStream
     this.showsEntries = !this.hasStream || seed % 3 !== 2

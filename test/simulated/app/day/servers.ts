@@ -19,6 +19,7 @@ import type { Scene } from './scene.ts'
 import { Invoices } from './backup/invoices.ts'
 import { Machine } from './backup/machine.ts'
 import type { Rights } from './teams/rights.ts'
+import { allowIslandMode } from '../../../../src/store/peer/operations/island-mode.ts'
 
 export class Servers {
   /** Called for each start of a back end, which is also the app server. Gives further actions. */
@@ -91,7 +92,8 @@ export class Servers {
     if (this.#scene.hasStream) {
       this.machine = new Machine(this.#scene, process => this.#serve(process))
       this.#servers = [this.machine.id]
-    } else {
+    } else if (this.#scene.hasBox) await this.#startBoxAndCloud()
+    else {
       this.#servers = await this.#scene.stage.addServers(count)
       for (const server of this.#servers) this.#tellOfRefusals(server)
       this.#current = this.#addBackEnd()
@@ -206,6 +208,24 @@ export class Servers {
   #serve(process: Process): void {
     const actions = { submit: this.#submit(process), ...this.onBackEnd(process) }
     this.#actionServers.set(process.name, this.#scene.stage.serve(process, actions))
+  }
+
+  /** Three machines, each a server and a back end. The first is the box, which the devices ask. */
+  async #startBoxAndCloud(): Promise<void> {
+    const { stage, islandMs } = this.#scene
+    const startBox = (process: Process): void => {
+      this.#current = undefined
+      const serve = (): void => {
+        this.#serve(process)
+        this.#current = process.name
+      }
+      this.#scene.watch(allowIslandMode(process.peer, islandMs).then(serve))
+    }
+    const startCloud = (process: Process): void => this.#serve(process)
+    this.#servers = [startBox, startCloud, startCloud].map(start => stage.addBackEnd(start, {}))
+    for (const server of this.#servers)
+      stage.cluster.tellOfRefusals(server, peer => !this.includes(peer) && !this.backEnd)
+    await stage.cluster.comeUp()
   }
 
   #addBackEnd(): PeerId {

@@ -29,6 +29,7 @@ export interface Login {
 }
 
 const renewsWithinMs = 6000
+const boxTicketMs = 20_000
 
 /** What a site answers to somebody without a login. Most leave that to the handlers. */
 const guards: readonly (() => Response | undefined)[] = [
@@ -88,8 +89,11 @@ export class Site {
     mkdirSync(this.#uploads)
     this.#files = this.#filesHandler()
     servers.onBackEnd = process => {
-      const app = serveApp(process.peer, scene.stage.cluster, request =>
-        this.#loginOf(request, process)
+      const app = serveApp(
+        process.peer,
+        scene.stage.cluster,
+        request => this.#loginOf(request, process),
+        scene.hasBox ? boxTicketMs : undefined
       )
       this.#apps.set(process, app)
       return scene.hasTeams ? this.#serveTeams(process, app).actions : {}
@@ -100,6 +104,10 @@ export class Site {
   get teams(): TeamServer<typeof rules> | undefined {
     const { backEnd } = this.#servers
     return backEnd && this.#teams.get(backEnd)
+  }
+
+  teamsAt(backEnd: Process): TeamServer<typeof rules> | undefined {
+    return this.#teams.get(backEnd)
   }
 
   get #app(): SessionHandler | undefined {

@@ -27,8 +27,8 @@ function giveModel({ scene }: World, server: PeerId, version: Version): void {
         if (scene.hasHooks) noteOrders(peer)
       })
       .catch(() => {})
-  // The one machine gets the model at each start with its teams.
-  if (!scene.hasStream) host.onStart = give
+  // A machine gets the model at each start with its teams.
+  if (!scene.hasStream && !scene.hasBox) host.onStart = give
   give()
 }
 

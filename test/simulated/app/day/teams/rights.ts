@@ -40,6 +40,8 @@ export class Rights {
   readonly waysIn: string[] = []
   /** Called when a server stores a part of a change of a team. */
   onStep: (() => void) | undefined
+  /** Until `untilMs`, a box may go by the lists as they were at `fromMs`. */
+  outage = { fromMs: Infinity, untilMs: -Infinity }
   readonly #scene: Scene
   /** By the team, and by the user or `@about`. */
   readonly #periods = new Map<string, Map<string, Period[]>>()
@@ -117,7 +119,11 @@ export class Rights {
 
   /** A server has done what a user has asked for at `askedAtMs`. */
   served(user: string, deed: Deed, spot: Spot, askedAtMs: number, what: string): void {
-    const held = this.rolesSince(spot.team, user, askedAtMs - graceMs)
+    const { fromMs, untilMs } = this.outage
+    const knownAtMs = askedAtMs < untilMs ? Math.min(fromMs, askedAtMs) : askedAtMs
+    const held = this.rolesSince(spot.team, user, knownAtMs - graceMs)
+    if (knownAtMs < askedAtMs && !this.shows(user, deed, spot))
+      this.#scene.count('box: a removed member is served within the bound')
     this.#scene.count(`team rights checked: ${deed}`)
     if (held.some(role => allows(role, user, deed, spot))) return
     const isForged = held.some(role => allows(role, user, deed, { ...spot, author: user }))
