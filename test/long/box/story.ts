@@ -8,8 +8,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import { setDefaultCACertificates } from 'node:tls'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { chromium, type JSHandle, type Page } from 'playwright'
@@ -26,8 +28,8 @@ import { createInternet, serverIp } from '../networks/internet.ts'
 import type { Tablet } from './page.ts'
 
 const lifetimeMs = 20_000
-const boxUrl = 'http://192.168.1.1:3000'
-const bucketUrl = `http://${serverIp}:9000`
+const boxUrl = 'https://192.168.1.1:3000'
+const bucketUrl = `https://${serverIp}:9000`
 const machines = [3001, 3002].map(port => `http://${serverIp}:${port}`)
 const session = { lifetimeMs }
 /** The waiter of each order whose call has resolved. The cook cooks each of them once. */
@@ -64,9 +66,14 @@ function buildSite(): void {
   writeFileSync('/run/browser', browser, { mode: 0o755 })
 }
 
+/** The bucket and the box share one certificate. */
 function startBucket(): void {
+  shell(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=restaurant \
+    -addext subjectAltName=IP:${serverIp} -keyout /run/key.pem -out /run/cert.pem 2>&1`)
+  const tls = { key: readFileSync('/run/key.pem'), cert: readFileSync('/run/cert.pem') }
+  setDefaultCACertificates([tls.cert])
   const serve = smallS3()
-  createServer((request, response) => {
+  createTlsServer(tls, (request, response) => {
     for (const what of ['allow-origin', 'allow-methods', 'allow-headers', 'expose-headers'])
       response.setHeader(`access-control-${what}`, '*')
     if (request.method === 'OPTIONS') response.end()
@@ -74,6 +81,7 @@ function startBucket(): void {
   }).listen(9000, serverIp)
   Object.assign(process.env, {
     DYNAMESH_FILES: `${bucketUrl}/files/uploads`,
+    NODE_EXTRA_CA_CERTS: '/run/cert.pem',
     AWS_ACCESS_KEY_ID: 'id',
     AWS_SECRET_ACCESS_KEY: 'key'
   })
@@ -98,8 +106,7 @@ async function startCloud(port: number, options: Partial<MachineOptions>) {
 }
 
 async function openProfile(user: string, cookie = ''): Promise<Page> {
-  // A real site has a proxy with the app's certificate.
-  const flags = ['--no-proxy-server', `--unsafely-treat-insecure-origin-as-secure=${boxUrl}`]
+  const flags = ['--no-proxy-server', '--ignore-certificate-errors']
   const context = await chromium.launchPersistentContext(`/run/${user}`, {
     ...launchOptions(flags),
     executablePath: '/run/browser'

@@ -109,9 +109,9 @@ test(
     await cyd.orders.update('1', old => old && { ...old, cooked: 1 })
     await until(async () => (await ben.orders.get('1')).value?.cooked === 1)
     expect(await ben.orders.get('delivery')).toMatchObject({ from: 'owners', value: undefined })
-    const unchecked = cyd.peer.delete([cyd.orders.list, '1'], null, { force: true })
+    const unchecked = () => cyd.peer.delete([cyd.orders.list, '1'], null, { force: true })
     expect((await errorOf(unchecked)).code).toBe('ERR_REJECTED')
-    expect((await errorOf(mesh.teams.add(team, 'eve', 'boss'))).class).toBe('QuorumError')
+    expect((await errorOf(() => mesh.teams.add(team, 'eve', 'boss'))).class).toBe('QuorumError')
 
     uplink.set(true)
     await until(() => ben.peer.status().refusal)
@@ -139,12 +139,10 @@ test('without islandMs, a first login in an outage gets 503, and nobody is blame
 })
 
 test.each([
-  [{ islandMs: 60_000 }, 'name at most 3 machines'],
-  [
-    { islandMs: 60_000, machines: [1, 2, 3, 4].map(port => `http://127.0.0.1:${port}`) },
-    'at most 3'
-  ],
-  [{ islandMs: Infinity }, 'islandMs must be an integer']
-])('%j is refused', async (options, words) => {
-  expect((await errorOf(backEnd(options))).message).toContain(words)
+  [60_000, 0, 'name at most 3 machines'],
+  [60_000, 4, 'name at most 3 machines'],
+  [Infinity, 1, 'islandMs must be an integer']
+])('an islandMs of %d with %d machines is refused', async (islandMs, length, words) => {
+  const machines = await Promise.all(Array.from({ length }, async () => (await listening()).url))
+  expect((await errorOf(() => backEnd({ islandMs, machines }))).message).toContain(words)
 })
