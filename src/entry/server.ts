@@ -15,7 +15,6 @@ import { failStart } from '../platforms/nodejs/app/failed-start.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
 import type { Peer } from '../store/api/peer.ts'
-import { limitUserConnections } from '../app/session/user-connections.ts'
 import { namesUnder } from '../store/peer/operations/stored-names.ts'
 
 export { csvOf, type CsvOptions } from '../app/csv/write.ts'
@@ -62,7 +61,6 @@ export function startServer<
   const host = {
     authorityOf,
     issueTicket,
-    limitUserConnections,
     namesUnder,
     openStore: openAppStore
   }

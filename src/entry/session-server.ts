@@ -9,7 +9,6 @@ import {
   type SessionHandlerOptions
 } from '../app/session/handler.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
-import { limitUserConnections } from '../app/session/user-connections.ts'
 
 export type { SessionHandler, SessionHandlerOptions } from '../app/session/handler.ts'
 
@@ -21,5 +20,5 @@ export type { SessionHandler, SessionHandlerOptions } from '../app/session/handl
 export function sessionHandler<Extra = void>(
   options: SessionHandlerOptions<Extra>
 ): SessionHandler<Extra> {
-  return sessionHandlerOn({ issueTicket, authorityOf, limitUserConnections }, options)
+  return sessionHandlerOn({ issueTicket, authorityOf }, options)
 }

@@ -5,53 +5,41 @@ import { posix } from 'node:path'
 import ts from 'typescript'
 import { readText } from '../setup/project.ts'
 
-const everyLayer = [
-  'core',
-  'protocol',
-  'ports',
-  'support',
-  'store',
-  'adapters',
-  'simulation',
-  'conformance',
-  'platforms',
-  'bindings',
-  'entry',
-  'cli'
-] as const
-type Layer = (typeof everyLayer)[number]
+/** What the layers above the store may know of it. */
+const openStore = ['store/api', 'store/support', 'store/extension']
 
-/** What each layer may import, itself included. */
-const arrows: Readonly<Record<Layer, readonly Layer[]>> = {
-  core: ['core'],
-  protocol: ['core', 'protocol'],
-  ports: ['core', 'ports'],
-  support: ['core', 'support'],
-  store: ['core', 'protocol', 'ports', 'support', 'store'],
-  adapters: ['core', 'ports', 'adapters'],
-  simulation: ['core', 'protocol', 'ports', 'support', 'store', 'simulation'],
-  conformance: ['core', 'ports', 'conformance'],
-  platforms: [
-    'core',
-    'protocol',
-    'ports',
-    'support',
+/** What each layer may import besides itself. Paths are below `src/`. */
+const arrows: Readonly<Record<string, readonly string[]>> = {
+  'store/support': ['dynamo/core'],
+  'dynamo/core': [],
+  'dynamo/protocol': ['dynamo/core'],
+  'dynamo/ports': ['dynamo/core'],
+  store: ['dynamo'],
+  app: ['dynamo/core', ...openStore],
+  integrations: ['dynamo/core', ...openStore, 'app'],
+  adapters: ['dynamo/core', 'dynamo/ports'],
+  conformance: ['dynamo/core', 'dynamo/ports'],
+  simulation: ['dynamo', 'store', 'app/policy'],
+  platforms: ['dynamo', 'store', 'app/policy', 'app/keys', 'adapters', 'simulation'],
+  entry: [
+    'dynamo',
     'store',
+    'app',
+    'integrations',
     'adapters',
+    'conformance',
     'simulation',
     'platforms'
   ],
-  bindings: ['core', 'support', 'bindings'],
-  entry: everyLayer.filter(layer => layer !== 'cli'),
-  cli: ['core', 'entry', 'cli']
+  cli: ['dynamo/core', ...openStore, 'app/keys', 'app/model', 'app/csv', 'platforms', 'entry']
 }
 
 /**
- * The folders of a layer: each may import itself and those before it. The top-level files combine
- * them, and no folder imports those.
+ * The folders within a folder: each may import itself and those before it. The files beside them
+ * combine them, and no folder imports those.
  */
-const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  protocol: [
+const folderOrder: Readonly<Record<string, readonly string[]>> = {
+  'dynamo/protocol': [
     'wire',
     'machine',
     'membership',
@@ -68,142 +56,150 @@ const folderOrder: Readonly<Partial<Record<Layer, readonly string[]>>> = {
     'inspection',
     'roles'
   ],
-  store: [
+  store: ['support', 'extension', 'api', 'crdt', 'engine', 'sync', 'peer', 'backup'],
+  'store/engine': ['runtime', 'input', 'invite', 'disk', 'access', 'driver', 'cluster'],
+  'store/sync': ['local', 'outbox', 'feed', 'requests', 'watch', 'device'],
+  'store/peer': ['service', 'mirror', 'collections', 'operations', 'tabs'],
+  app: [
+    'keys',
+    'policy',
     'runtime',
-    'api',
-    'input',
-    'invite',
-    'disk',
-    'access',
-    'engine',
-    'cluster',
-    'local',
-    // The merge needs no peer, and the outbox rebases with it.
-    'collections/data-types',
-    'outbox',
-    'feed',
-    'requests',
-    'watch',
-    'device',
-    'service',
-    'mirror',
-    'collections',
-    'operations',
-    'stream',
-    'tabs'
-  ],
-  cli: [
-    'terminal',
-    'outcome',
-    'invocation',
-    'report',
-    'access',
-    'requests',
+    'csv',
+    'order',
+    'agree',
     'model',
-    'entries',
-    'app-backup',
-    'stream',
-    'undo',
-    'transfer',
-    'start',
-    'seeds',
-    'create',
-    'demo',
-    'console',
-    'commands'
-  ]
+    'http',
+    'rendered',
+    'files',
+    'actions',
+    'session',
+    'members',
+    'quota',
+    'validation',
+    'teams',
+    'history',
+    'derive',
+    'erasure',
+    'jobs',
+    'server',
+    'testing'
+  ],
+  cli: ['shell', 'access', 'data', 'recovery', 'transfer', 'start', 'dev', 'console', 'commands'],
+  'cli/shell': ['terminal', 'outcome', 'invocation', 'report'],
+  'cli/data': ['requests', 'model', 'entries'],
+  'cli/recovery': ['app-backup', 'stream', 'undo'],
+  'cli/dev': ['seeds', 'create', 'demo']
 }
 
-/** Packages a layer may import; a layer that is not named may import any. */
-const packages: Readonly<Partial<Record<Layer, RegExp>>> = {
-  core: /^@noble\/hashes(\/|$)/,
-  protocol: /^$/,
-  ports: /^$/,
-  support: /^$/,
+/** Packages that a folder may import. A folder that is not named may import any. */
+const packages: Readonly<Record<string, RegExp>> = {
+  'dynamo/core': /^@noble\/hashes(\/|$)/,
+  'dynamo/protocol': /^$/,
+  'dynamo/ports': /^$/,
+  'store/support': /^$/,
   conformance: /^$/,
   simulation: /^$/
 }
 
-/** Files and folders of other layers that a layer may import besides. */
-const namedImports: Readonly<Partial<Record<Layer, readonly string[]>>> = {
-  // Bindings use a peer only by its public calls. `unexportedNames` checks those of the store.
-  bindings: [
-    // Files are flushed as a peer's folder is.
-    'adapters/filesystem/make-folder.ts',
-    // In a browser, files use locks and IndexedDB as a peer does.
-    'dynamo/ports/origin.ts',
-    'adapters/system/web-origin.ts',
-    'adapters/indexeddb/connection.ts',
-    'adapters/indexeddb/requests.ts',
-    'store/api/',
-    'store/peer/operations/readable-values.ts',
-    // A model's check is the one binding that the engine calls.
-    'app/runtime/write-check.ts',
-    'store/peer/collections/write-effect.ts',
-    'store/peer/collections/json-codec.ts',
-    'store/crdt/data-types.ts',
-    'store/crdt/rebase.ts'
-  ],
-  // The command line prints the public types, operates a peer of its own process, and works on
-  // folders and backups without a peer.
-  cli: [
-    'store/api/',
-    'store/peer/operations/',
-    'store/support/escape.ts',
-    'store/support/prometheus-text.ts',
-    'store/support/text.ts',
-    'store/sync/device/backup-format.ts',
-    'store/sync/device/backup-reader.ts',
-    'store/engine/input/secret.ts',
-    'store/engine/input/secret-warning.ts',
-    'store/engine/invite/invite.ts',
-    'adapters/filesystem/disk-space.ts',
-    'adapters/filesystem/filesystem-error.ts',
-    'adapters/filesystem/make-folder.ts',
-    'platforms/secret.ts',
-    'platforms/nodejs/',
-    // It edits entries with gets and puts of bytes, and reads teams and files out of backups.
-    'app/runtime/json-faults.ts',
-    'store/support/key-input.ts',
-    'app/keys/rights-keys.ts',
-    'store/support/same-data.ts',
-    'store/support/user-name.ts',
-    'app/keys/history-names.ts',
-    'store/extension/write-author.ts',
-    'store/peer/collections/formats.ts',
-    'store/peer/collections/json-codec.ts',
-    'store/crdt/actors.ts',
-    'store/crdt/data-types.ts',
-    'store/crdt/dot-store.ts',
-    'app/server/backup/health.ts',
-    'app/server/backup/options.ts',
-    'app/files/reference.ts',
-    'app/jobs/hooked.ts',
-    'app/validation/enforce.ts',
-    'app/server/files-bucket.ts',
-    'app/quota/stored.ts',
-    'app/model/ids.ts',
-    'app/model/rules.ts',
-    'app/members/stored.ts',
-    'app/members/erasure-orders.ts',
-    'integrations/yjs/editions.ts',
-    // It finds and imports accounts by the code that the app uses for them.
-    'store/support/surroundings.ts',
-    'integrations/better-auth/schema.ts',
-    'integrations/better-auth/store.ts',
-    'integrations/better-auth/tables.ts',
-    'app/agree/paxos.ts',
-    // An export writes CSV as an app's download does.
-    'app/csv/'
-  ]
+interface Exception {
+  readonly reason: string
+  readonly from: readonly string[]
+  readonly to: readonly string[]
 }
+
+/** Imports that reach past the arrows. Each of them goes down, and none goes up. */
+const exceptions: readonly Exception[] = [
+  {
+    reason: 'Public functions. An import from the entry would load a whole platform.',
+    from: ['app', 'cli'],
+    to: [
+      'store/peer/collections/json-codec.ts',
+      'store/crdt/data-types.ts',
+      'store/peer/operations/readable-values.ts'
+    ]
+  },
+  {
+    reason: 'Validators and hooks must decode a write exactly as a collection does.',
+    from: ['app/model', 'app/validation', 'app/jobs'],
+    to: ['store/peer/collections/write-effect.ts']
+  },
+  {
+    reason: 'TanStack DB hands over whole rows, which must become edits of a CRDT.',
+    from: ['integrations/tanstack'],
+    to: ['store/crdt/rebase.ts']
+  },
+  {
+    reason: "Files outside the ring must be as durable as a peer's folder.",
+    from: ['app/files', 'app/server', 'cli'],
+    to: ['adapters/filesystem/make-folder.ts', 'adapters/filesystem/atomic-write.ts']
+  },
+  {
+    reason: 'In a browser, unsent files need the same locks and IndexedDB workarounds as a peer.',
+    from: ['app/files'],
+    to: [
+      'dynamo/ports/origin.ts',
+      'adapters/system/web-origin.ts',
+      'adapters/indexeddb/connection.ts',
+      'adapters/indexeddb/requests.ts'
+    ]
+  },
+  {
+    reason: "An operator's calls, which are no part of the public Peer.",
+    from: ['cli'],
+    to: ['store/peer/operations']
+  },
+  {
+    reason: 'Commands check secrets, links, disks and backup files before there is a peer.',
+    from: ['cli'],
+    to: [
+      'store/engine/input/secret.ts',
+      'store/engine/input/secret-warning.ts',
+      'store/engine/invite/invite.ts',
+      'store/sync/device/backup-format.ts',
+      'store/sync/device/backup-reader.ts',
+      'adapters/filesystem/disk-space.ts',
+      'adapters/filesystem/filesystem-error.ts'
+    ]
+  },
+  {
+    reason: 'Commands get bytes from a socket or a backup, and decode them without a collection.',
+    from: ['cli/data', 'cli/transfer', 'cli/recovery', 'cli/console', 'cli/commands'],
+    to: [
+      'store/crdt',
+      'store/peer/collections/formats.ts',
+      'app/runtime/json-faults.ts',
+      'app/files/reference.ts',
+      'app/members/stored.ts',
+      'app/members/erasure-orders.ts',
+      'app/quota/stored.ts',
+      'integrations/yjs/editions.ts'
+    ]
+  },
+  {
+    reason: '`dynamesh start` and `restore` validate, back up and restore as `startServer` does.',
+    from: ['cli/start', 'cli/recovery', 'cli/commands'],
+    to: [
+      'app/server/backup',
+      'app/server/files-bucket.ts',
+      'app/policy/replica-policy.ts',
+      'app/validation/enforce.ts',
+      'app/jobs/hooked.ts'
+    ]
+  },
+  {
+    reason: 'Commands find and import accounts with the code that keeps their indexes right.',
+    from: ['cli/access', 'cli/transfer', 'cli/commands'],
+    to: ['integrations/better-auth', 'app/agree/paxos.ts']
+  }
+]
 
 /** What the page may import besides its own files. */
 const pagePackages = /^(dynamesh(\/(core|inspect|simulation))?|preact(\/.*)?|uqr)$/
 const examplePackages =
   /^(dynamesh(\/.*)?|react|react-dom\/client|yjs|y-codemirror\.next|@codemirror\/.*|@tanstack\/.*|node:.*|vite|express|zod(\/mini)?)$/
 
-const isLayer = (name: string): name is Layer => everyLayer.some(layer => layer === name)
+/** True if the path is this file or lies in this folder, which is named from `src/`. */
+const isIn = (path: string, place: string): boolean => `${path}/`.startsWith(`src/${place}/`)
 
 /** Every module that `text` names: static, dynamic, type-only and re-exported alike. */
 function importsOf(text: string): readonly string[] {
@@ -214,10 +210,9 @@ function importsOf(text: string): readonly string[] {
  * A sentence for each import of `file` (path from the project's folder) that goes against an arrow.
  */
 export function againstArrows(file: string, text: string): readonly string[] {
-  const [top = '', layer = ''] = file.split('/')
   return importsOf(text)
     .filter(
-      specifier => !(top === 'web' ? pageMay(file, specifier) : layerMay(layer, file, specifier))
+      specifier => !(file.startsWith('web/') ? pageMay(file, specifier) : layerMay(file, specifier))
     )
     .map(specifier => `${file} imports ${specifier}`)
 }
@@ -244,48 +239,82 @@ function pageMay(file: string, specifier: string): boolean {
   return path.startsWith('web/')
 }
 
-function layerMay(layer: string, file: string, specifier: string): boolean {
-  if (!isLayer(layer)) return false
+function layerMay(file: string, specifier: string): boolean {
+  const layer = Object.keys(arrows).find(each => isIn(file, each))
+  if (layer === undefined) return false
   if (!specifier.startsWith('.')) return packages[layer]?.test(specifier) ?? true
-  const path = posix.join(posix.dirname(file), specifier)
-  const [top, target = ''] = path.split('/')
-  if (top !== 'src' || !isLayer(target)) return false
-  if (target === layer) return keepsOrder(folderOrder[layer], file, path)
-  return (
-    arrows[layer].includes(target) ||
-    (namedImports[layer] ?? []).some(named => path.startsWith(`src/${named}`))
+  const target = posix.join(posix.dirname(file), specifier)
+  if (isIn(target, layer)) return keepsOrder(file, target)
+  const excepted = exceptions.filter(({ from }) => from.some(place => isIn(file, place)))
+  return [...(arrows[layer] ?? []), ...excepted.flatMap(({ to }) => to)].some(place =>
+    isIn(target, place)
   )
 }
 
-function keepsOrder(folders: readonly string[] | undefined, file: string, target: string): boolean {
-  if (folders === undefined) return true
-  // A top-level file comes after all folders. A folder that the order does not know has no rank, so
-  // it can import nothing.
-  const rank = (path: string): number => {
-    const [, , folder = '', below] = path.split('/')
-    const nested = folders.indexOf(`${folder}/${below}`)
-    if (nested !== -1) return nested
-    return below === undefined ? folders.length : folders.indexOf(folder)
-  }
-  return rank(target) !== -1 && rank(target) <= rank(file)
+function keepsOrder(file: string, target: string): boolean {
+  return Object.entries(folderOrder).every(([parent, folders]) => {
+    if (!isIn(file, parent) || !isIn(target, parent)) return true
+    // A file beside the folders comes after them all. A folder that the order does not know has no
+    // rank, so it can import nothing.
+    const rank = (path: string): number => {
+      const [folder = '', below] = path.slice(`src/${parent}/`.length).split('/')
+      return below === undefined ? folders.length : folders.indexOf(folder)
+    }
+    return rank(target) !== -1 && rank(target) <= rank(file)
+  })
+}
+
+/** For each file, the files of the project that it imports. */
+type Graph = ReadonlyMap<string, readonly string[]>
+
+export function graphOf(texts: ReadonlyMap<string, string>): Graph {
+  const targetsOf = (file: string, text: string): readonly string[] =>
+    importsOf(text)
+      .filter(specifier => specifier.startsWith('.'))
+      .map(specifier => posix.join(posix.dirname(file), specifier))
+  return new Map(Array.from(texts, ([file, text]) => [file, targetsOf(file, text)]))
+}
+
+/** The imports between folders that have the same parent, at any depth. */
+export function folderGraphOf(files: Graph): Graph {
+  const folders = new Map<string, readonly string[]>()
+  for (const [file, targets] of files)
+    for (const target of targets) {
+      const from = posix.dirname(file).split('/')
+      const to = posix.dirname(target).split('/')
+      const depth = from.findIndex((name, at) => name !== to[at]) + 1
+      if (depth === 0 || depth > to.length) continue
+      const importer = from.slice(0, depth).join('/')
+      const imported = to.slice(0, depth).join('/')
+      folders.set(importer, [...new Set(folders.get(importer)).add(imported)])
+    }
+  return folders
+}
+
+export function unusedExceptions(files: Graph): readonly string[] {
+  return exceptions.flatMap(({ from, to }) => {
+    const importers = [...files].filter(([file]) => from.some(place => isIn(file, place)))
+    const imported = importers.flatMap(([, targets]) => targets)
+    return to.filter(place => !imported.some(target => isIn(target, place)))
+  })
 }
 
 /**
- * The names that a binding imports from the store, outside `store/api/`, and that `dynamesh` does
+ * The names that a file imports from the inner folders of the store, and that `dynamesh` does
  * not export. `exported` is the text of `entry/public.ts`.
  */
 export function unexportedNames(text: string, exported: string): readonly string[] {
   const namesIn = (source: string, statement: RegExp): readonly string[] =>
     [...source.matchAll(statement)].flatMap(([, names = '']) => names.match(/\w+/g) ?? [])
   const known = namesIn(exported, /export (?:type )?\{([^}]*)\}/g)
-  return namesIn(text, /\{([^{}]*)\} from '[./]*store\/(?!api\/)/g).filter(
+  return namesIn(text, /\{([^{}]*)\} from '[./]*store\/(?!api\/|support\/|extension\/)/g).filter(
     name => !known.includes(name)
   )
 }
 
 /** The parts of the store that may read the fields of a `RingPeer`. */
 const protocolReaders =
-  /^src\/store\/(engine\/|cluster\/|operations\/|local\/unsent\.ts$|disk\/earlier-releases\/client-hints\.ts$)/
+  /^src\/store\/(engine\/(driver|cluster)\/|peer\/operations\/|sync\/local\/unsent\.ts$|engine\/disk\/earlier-releases\/client-hints\.ts$)/
 
 /**
  * A sentence for each line by which another part of the store reaches into the protocol, past
@@ -297,19 +326,16 @@ export function reachesIntoProtocol(file: string, text: string): readonly string
   return text.split('\n').flatMap(line => (reaches.test(line) ? [`${file}: ${line.trim()}`] : []))
 }
 
-/** One sentence for each file that closes an import cycle. */
-export function circles(texts: ReadonlyMap<string, string>): readonly string[] {
+/** One sentence for each file or folder that closes an import cycle. */
+export function cycles(graph: Graph): readonly string[] {
   const found: string[] = []
   const left = new Set<string>()
   const visit = (file: string, path: readonly string[]): void => {
     if (path.includes(file)) found.push([...path.slice(path.indexOf(file)), file].join(' -> '))
     if (left.has(file) || path.includes(file)) return
-    for (const specifier of importsOf(texts.get(file) ?? '')) {
-      const target = posix.join(posix.dirname(file), specifier)
-      if (specifier.startsWith('.') && texts.has(target)) visit(target, [...path, file])
-    }
+    for (const target of graph.get(file) ?? []) visit(target, [...path, file])
     left.add(file)
   }
-  for (const file of texts.keys()) visit(file, [])
+  for (const file of graph.keys()) visit(file, [])
   return found
 }

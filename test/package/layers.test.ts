@@ -2,15 +2,52 @@
  * The layers of docs/design/architecture.md hold: what may import what, and that core and protocol
  * know no platform.
  */
+import { reservedKeys } from '../../src/app/keys/reserved-keys.ts'
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { againstArrows, circles, reachesIntoProtocol, unexportedNames } from './arrows.ts'
+import {
+  againstArrows,
+  cycles,
+  folderGraphOf,
+  graphOf,
+  reachesIntoProtocol,
+  unexportedNames,
+  unusedExceptions
+} from './arrows.ts'
 import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
 
+const graph = graphOf(
+  new Map([...sourceFiles('src'), ...sourceFiles('web')].map(file => [file, readText(file)]))
+)
+
 describe('the source as it is', () => {
+  test('each exception to the layering is needed', () => {
+    expect(unusedExceptions(graph)).toEqual([])
+  })
+
+  test('the store and Dynamo name no reserved key of the app, and the app has one table of them', () => {
+    const names = Object.values(reservedKeys).map(name => name.replaceAll('.', '\\.'))
+    const literal = new RegExp(`['"\`](${names.join('|')}).*`, 'g')
+    const found = sourceFiles('src')
+      .filter(file => file !== 'src/app/keys/reserved-keys.ts')
+      .flatMap(
+        file =>
+          readText(file)
+            .replace(/^\s*(\/?\*|\/\/).*/gm, '')
+            .match(literal)
+            ?.map(text => `${file}: ${text}`) ?? []
+      )
+    expect(found.toSorted()).toEqual([
+      // The name of an action, and of no key.
+      "src/app/keys/action-keys.ts: '@teams'",
+      // Part of what a signed grant means.
+      "src/dynamo/core/members/grants.ts: '@accounts:'"
+    ])
+  })
+
   test('no import violates the layering', () => {
     expect(sourceFiles('src').flatMap(file => againstArrows(file, readText(file)))).toEqual([])
   })
@@ -20,22 +57,14 @@ describe('the source as it is', () => {
   })
 })
 
-describe('the bindings', () => {
+describe('the app and the integrations', () => {
   const exported = readText('src/entry/public.ts')
 
-  test('import from the store only what users can, two pure functions, and the check of writes', () => {
-    const names = sourceFiles('src/app').flatMap(file => unexportedNames(readText(file), exported))
-    const ofCheck = [
-      'areAllServersNew',
-      'changeOf',
-      'checkWrites',
-      'differsIn',
-      'effectOf',
-      'judgeOn',
-      'mergedValue',
-      'noteWrites',
-      'wasRestored'
-    ]
+  test('import from the store only what users can, and some pure functions', () => {
+    const names = ['src/app', 'src/integrations']
+      .flatMap(folder => sourceFiles(folder))
+      .flatMap(file => unexportedNames(readText(file), exported))
+    const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedValue']
     expect(new Set(names)).toEqual(new Set([...ofCheck, 'rebased', 'copyWithoutMinusZero']))
   })
 
@@ -58,67 +87,88 @@ describe('the fields of the protocol', () => {
     'const { hints } = ringPeer',
     'ownersOf(this.#run.ringPeer, key)'
   ])('a planted read of a field is found: %s', line => {
-    expect(reachesIntoProtocol('src/store/requests/planted.ts', line)).toHaveLength(1)
-    expect(reachesIntoProtocol('src/store/engine/planted.ts', line)).toEqual([])
+    expect(reachesIntoProtocol('src/store/sync/requests/planted.ts', line)).toHaveLength(1)
+    expect(reachesIntoProtocol('src/store/engine/driver/planted.ts', line)).toEqual([])
   })
 })
 
 describe('import cycles', () => {
-  const texts = (files: readonly string[]) => new Map(files.map(file => [file, readText(file)]))
+  test('no folders of the source import each other, at any depth', () => {
+    expect(cycles(folderGraphOf(graph)).filter(cycle => cycle.startsWith('src/'))).toEqual([])
+  })
+
+  test('a planted cycle of folders is found, although no files form one', () => {
+    const planted = new Map([
+      ['src/app/a/one.ts', ['src/app/b/deep/two.ts']],
+      ['src/app/b/three.ts', ['src/app/a/four.ts']]
+    ])
+    expect(cycles(planted)).toEqual([])
+    expect(cycles(folderGraphOf(planted))).toEqual(['src/app/a -> src/app/b -> src/app/a'])
+  })
 
   test('no file imports itself by way of others, not even for a type', () => {
-    expect(circles(texts([...sourceFiles('src'), ...sourceFiles('web')]))).toEqual([])
+    expect(cycles(graph)).toEqual([])
   })
 
   test('a planted cycle is found', () => {
     const planted = new Map([
-      ['src/core/a.ts', "import type { B } from './deep/b.ts'"],
-      ['src/core/deep/b.ts', "import { c } from '../c.ts'"],
-      ['src/core/c.ts', "const later = import('./a.ts')"],
-      ['src/core/d.ts', "import { a } from './a.ts'"]
+      ['src/dynamo/core/a.ts', "import type { B } from './deep/b.ts'"],
+      ['src/dynamo/core/deep/b.ts', "import { c } from '../c.ts'"],
+      ['src/dynamo/core/c.ts', "const later = import('./a.ts')"],
+      ['src/dynamo/core/d.ts', "import { a } from './a.ts'"]
     ])
-    expect(circles(planted)).toEqual([
-      'src/core/a.ts -> src/core/deep/b.ts -> src/core/c.ts -> src/core/a.ts'
+    expect(cycles(graphOf(planted))).toEqual([
+      'src/dynamo/core/a.ts -> src/dynamo/core/deep/b.ts -> src/dynamo/core/c.ts -> src/dynamo/core/a.ts'
     ])
   })
 })
 
 describe('a planted violation is caught by the arrow test', () => {
   test.each([
-    ['src/core/planted.ts', "import { x } from '../ports/clock.ts'"],
-    ['src/core/planted.ts', "import type { Peer } from '../store/api.ts'"],
-    ['src/core/planted.ts', "export * from '../protocol/message.ts'"],
-    ['src/core/planted.ts', "const later = import('../adapters/memory-storage.ts')"],
-    ['src/core/planted.ts', "import { openDB } from 'idb'"],
-    ['src/core/planted.ts', "import fs from 'node:fs'"],
-    ['src/protocol/planted.ts', "import type { Network } from '../ports/network.ts'"],
-    ['src/protocol/planted.ts', "import { md5 } from '@noble/hashes/legacy.js'"],
-    ['src/protocol/wire/planted.ts', "import type { Effect } from '../machine/effect.ts'"],
-    ['src/protocol/handoff/planted.ts', "import { RingPeer } from '../ring-peer.ts'"],
-    ['src/store/engine/planted.ts', "import { get } from '../requests/reads.ts'"],
-    ['src/store/api/planted.ts', "import type { Link } from '../cluster/links.ts'"],
-    ['src/store/tabs/planted.ts', "import { PublicPeer } from '../peer.ts'"],
-    ['src/store/unheard-of/planted.ts', "import { utf8 } from '../runtime/text.ts'"],
-    ['src/bindings/planted.ts', "import { get } from '../store/requests/reads.ts'"],
-    ['src/bindings/planted.ts', "import { within } from '../store/runtime/wait.ts'"],
-    ['src/bindings/planted.ts', "const later = import('../entry/browser-split.ts')"],
-    ['src/support/planted.ts', "import type { Peer } from '../store/api/peer.ts'"],
-    ['src/core/planted.ts', "import { utf8 } from '../support/text.ts'"],
+    ['src/store/sync/outbox/planted.ts', "import { x } from '../../../app/keys/action-keys.ts'"],
+    ['src/app/model/planted.ts', "import { x } from '../teams/team.ts'"],
+    ['src/app/teams/planted.ts', "import { x } from '../../integrations/react/use-teams.ts'"],
+    ['src/app/teams/planted.ts', "import { x } from '../../adapters/indexeddb/requests.ts'"],
+    ['src/dynamo/core/planted.ts', "import { x } from '../ports/clock.ts'"],
+    ['src/dynamo/core/planted.ts', "import type { Peer } from '../../store/api.ts'"],
+    ['src/dynamo/core/planted.ts', "export * from '../protocol/message.ts'"],
+    ['src/dynamo/core/planted.ts', "const later = import('../../adapters/memory-storage.ts')"],
+    ['src/dynamo/core/planted.ts', "import { openDB } from 'idb'"],
+    ['src/dynamo/core/planted.ts', "import fs from 'node:fs'"],
+    ['src/dynamo/protocol/planted.ts', "import type { Network } from '../ports/network.ts'"],
+    ['src/dynamo/protocol/planted.ts', "import { md5 } from '@noble/hashes/legacy.js'"],
+    ['src/dynamo/protocol/wire/planted.ts', "import type { Effect } from '../machine/effect.ts'"],
+    ['src/dynamo/protocol/handoff/planted.ts', "import { RingPeer } from '../ring-peer.ts'"],
+    ['src/store/engine/driver/planted.ts', "import { get } from '../../sync/requests/reads.ts'"],
+    ['src/store/api/planted.ts', "import type { Link } from '../engine/cluster/links.ts'"],
+    ['src/store/peer/tabs/planted.ts', "import { PublicPeer } from '../peer.ts'"],
+    ['src/store/unheard-of/planted.ts', "import { utf8 } from '../engine/runtime/text.ts'"],
+    ['src/app/planted.ts', "import { get } from '../store/sync/requests/reads.ts'"],
+    ['src/app/planted.ts', "import { within } from '../store/engine/runtime/wait.ts'"],
+    ['src/app/planted.ts', "const later = import('../entry/browser-split.ts')"],
+    ['src/store/support/planted.ts', "import type { Peer } from '../api/peer.ts'"],
+    ['src/dynamo/core/planted.ts', "import { utf8 } from '../../store/support/text.ts'"],
     ['src/platforms/browser/planted.ts', "import { createPeer } from '../../entry/browser.ts'"],
-    ['src/ports/planted.ts', "import { message } from '../protocol/message.ts'"],
-    ['src/adapters/libp2p/planted.ts', "import { message } from '../../protocol/message.ts'"],
-    ['src/adapters/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
+    ['src/dynamo/ports/planted.ts', "import { message } from '../protocol/message.ts'"],
+    [
+      'src/adapters/libp2p/planted.ts',
+      "import { message } from '../../dynamo/protocol/message.ts'"
+    ],
+    ['src/adapters/planted.ts', "import { PublicPeer } from '../store/peer/peer.ts'"],
     ['src/store/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
     [
       'src/simulation/planted.ts',
       "import { systemClock } from '../adapters/platform/system-clock.ts'"
     ],
     ['src/conformance/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
-    ['src/cli/entries/planted.ts', "import { planText } from '../undo/plan-text.ts'"],
-    ['src/cli/planted.ts', "import { PublicPeer } from '../store/peer.ts'"],
-    ['src/entry/planted.ts', "import { exitCode } from '../cli/outcome/exit-code.ts'"],
+    [
+      'src/cli/data/entries/planted.ts',
+      "import { planText } from '../../recovery/undo/plan-text.ts'"
+    ],
+    ['src/cli/planted.ts', "import { PublicPeer } from '../store/peer/peer.ts'"],
+    ['src/entry/planted.ts', "import { exitCode } from '../cli/shell/outcome/exit-code.ts'"],
     ['web/planted.ts', "import { createPeer } from '../src/entry/browser.ts'"],
-    ['src/core/planted.ts', "import { test } from '../../test/setup/tally.ts'"]
+    ['src/dynamo/core/planted.ts', "import { test } from '../../../test/setup/tally.ts'"]
   ])('%s: %s', (file, line) => {
     expect(againstArrows(file, line)).toHaveLength(1)
   })
@@ -126,14 +176,14 @@ describe('a planted violation is caught by the arrow test', () => {
   test('and allowed imports pass', () => {
     expect(
       againstArrows(
-        'src/core/ok.ts',
+        'src/dynamo/core/ok.ts',
         "import { md5 } from '@noble/hashes/legacy.js'\nimport { x } from './bytes.ts'"
       )
     ).toEqual([])
     expect(
       againstArrows(
         'src/store/ok.ts',
-        "import { x } from '../protocol/message.ts'\nimport type { y } from '../ports/clock.ts'"
+        "import { x } from '../dynamo/protocol/message.ts'\nimport type { y } from '../dynamo/ports/clock.ts'"
       )
     ).toEqual([])
     expect(
@@ -177,29 +227,32 @@ describe('a violation planted in a copy is caught', () => {
     return `${stdout}${stderr}`
   }
 
-  test.each(['core', 'protocol', 'ports'])('by the compiler, in %s: any platform API', folder => {
-    const names = [
-      'setTimeout',
-      'fetch',
-      'crypto',
-      'process',
-      'document',
-      'TextEncoder',
-      'console',
-      'performance',
-      'Buffer',
-      'indexedDB'
-    ]
-    plant(
-      `src/${folder}/planted.ts`,
-      names.map((name, index) => `export const planted${index}: unknown = ${name}`).join('\n')
-    )
-    const said = complaints('tsc', '-p', `src/${folder}`)
-    for (const name of names)
-      expect(said).toMatch(new RegExp(`planted\\.ts.*Cannot find name '${name}'`))
-  })
+  test.each(['dynamo/core', 'dynamo/protocol', 'dynamo/ports'])(
+    'by the compiler, in %s: any platform API',
+    folder => {
+      const names = [
+        'setTimeout',
+        'fetch',
+        'crypto',
+        'process',
+        'document',
+        'TextEncoder',
+        'console',
+        'performance',
+        'Buffer',
+        'indexedDB'
+      ]
+      plant(
+        `src/${folder}/planted.ts`,
+        names.map((name, index) => `export const planted${index}: unknown = ${name}`).join('\n')
+      )
+      const said = complaints('tsc', '-p', `src/${folder}`)
+      for (const name of names)
+        expect(said).toMatch(new RegExp(`planted\\.ts.*Cannot find name '${name}'`))
+    }
+  )
 
-  test.each(['core', 'protocol'])(
+  test.each(['dynamo/core', 'dynamo/protocol'])(
     'by the linter, in %s: time, randomness, timers and I/O',
     folder => {
       const uses = [
@@ -226,27 +279,29 @@ describe('a violation planted in a copy is caught', () => {
   )
 
   test.each([
-    ['core', '../store/api.ts'],
-    ['core', '../ports/clock.ts'],
-    ['core', 'idb'],
-    ['core', 'node:fs'],
-    ['protocol', '../ports/network.ts'],
-    ['protocol', '../adapters/memory-storage.ts'],
-    ['ports', '../protocol/message.ts'],
-    ['adapters', '../protocol/message.ts'],
+    ['store/sync', '../../app/keys/action-keys.ts'],
+    ['app/teams', '../../integrations/react/use-teams.ts'],
+    ['dynamo/core', '../../store/api.ts'],
+    ['dynamo/core', '../ports/clock.ts'],
+    ['dynamo/core', 'idb'],
+    ['dynamo/core', 'node:fs'],
+    ['dynamo/protocol', '../ports/network.ts'],
+    ['dynamo/protocol', '../../adapters/memory-storage.ts'],
+    ['dynamo/ports', '../protocol/message.ts'],
+    ['adapters', '../dynamo/protocol/message.ts'],
     ['adapters', '../store/api.ts'],
     ['store', '../adapters/memory-storage.ts'],
     ['simulation', '../adapters/platform/system-clock.ts'],
-    ['conformance', '../protocol/message.ts'],
-    ['cli', '../store/peer.ts'],
-    ['bindings', '../store/requests/reads.ts'],
+    ['conformance', '../dynamo/protocol/message.ts'],
+    ['cli', '../store/peer/peer.ts'],
+    ['app', '../store/sync/requests/reads.ts'],
     ['platforms/browser', '../../entry/browser.ts'],
     ['dynamo/core/ring', '../../ports/clock.ts'],
-    ['dynamo/core/ring', '../../store/api.ts'],
+    ['dynamo/core/ring', '../../../store/api.ts'],
     ['dynamo/core/ring', 'idb'],
     ['dynamo/protocol/wire', '../../ports/network.ts'],
-    ['dynamo/protocol/wire', '../../adapters/memory/memory-storage.ts'],
-    ['adapters/memory', '../../protocol/wire/messages.ts'],
+    ['dynamo/protocol/wire', '../../../adapters/memory/memory-storage.ts'],
+    ['adapters/memory', '../../dynamo/protocol/wire/messages.ts'],
     ['simulation/run', '../../adapters/platform/system-clock.ts']
   ])('by the linter: %s imports %s', (folder, specifier) => {
     plant(

@@ -10,7 +10,7 @@ import { assert, isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../keys/action-keys.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
 import { majorityOf, Proposer } from '../agree/paxos.ts'
 import {

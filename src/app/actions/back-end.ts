@@ -12,7 +12,7 @@ import {
   pauseKey,
   stuckList
 } from '../keys/action-keys.ts'
-import { holdUpStop } from '../../store/support/before-stop.ts'
+import { holdUpStop } from '../../store/extension/hooks.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { pause, type Surroundings } from '../../store/support/surroundings.ts'

@@ -12,6 +12,7 @@
  * The right to release one holder's claim is a claim itself. Otherwise two actions could cancel one
  * booking, and the slower one would erase the next booking.
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -32,7 +33,7 @@ import { anyJson, refused, type Decision } from './stored.ts'
 /** How long an action waits for an undecided holder. Two that wait for each other end by this. */
 const patienceMs = 10_000
 const polling = { firstMs: 10, longestMs: 1000 }
-const rightPrefix = '@actions:release:'
+const rightPrefix = `${reservedKeys.actions}:release:`
 
 export class Claims {
   readonly #parts: ProposerParts

@@ -1,4 +1,5 @@
 /** How a step reaches the background jobs of its peer, which are built on actions (`../jobs/`). */
+import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
 import type { Peer } from '../../store/api/peer.ts'
 
 /** Options for the start of a background job. */
@@ -32,4 +33,9 @@ export type JobStart = (
   idOf: (content: string) => string
 ) => Promise<void>
 
-export const jobStarts: WeakMap<Peer, JobStart> = new WeakMap()
+interface JobHooks extends PeerHooks {
+  /** Is absent on a peer that runs no background jobs. */
+  startJob?: JobStart
+}
+
+export const jobHooksOf: (peer: Peer) => JobHooks = hooksOf

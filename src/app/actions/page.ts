@@ -1,10 +1,10 @@
 /** The page's side: it adds actions to the device's inbox, shows their state, and tidies up. */
+import type { Milestones } from '../../store/extension/policy.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { teamsActionName } from '../keys/action-keys.ts'
-import type { Foundings } from '../policy/awaited.ts'
 import { cell, until, type Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { isRemoval, removalMark } from '../keys/removal-keys.ts'
@@ -69,11 +69,12 @@ export class PageActions implements Actions {
       dismiss: id => this.dismiss(id)
     })
     const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
-    const founded: Foundings['founded'] = async (id, ended) => {
+    // The action with this id has founded its team, and the ticket has that team.
+    const reached: Milestones['reached'] = async (id, ended) => {
       const { refusal } = await this.#answers.waitFor(id, ended)
       if (refusal === undefined) await peer.renewTicket()
     }
-    const part = { kind: 'action', name: sender, work, verify, founded }
+    const part = { kind: 'action', name: sender, work, verify, reached }
     peer.addPart(part)
     const writes = peer.sync()
     this.#sync = following([work, writes], () => {

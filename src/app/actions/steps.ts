@@ -9,7 +9,7 @@ import { textOf, utf8 } from '../../store/support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
-import { jobStarts, type StartingJobs } from './job-starts.ts'
+import { jobHooksOf, type StartingJobs } from './job-starts.ts'
 import { KeptResult } from './kept-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import type { StoredAnswer } from './stored.ts'
@@ -95,7 +95,7 @@ export class Steps {
   /** The input tells two starts apart, and not their order, which may differ in the next run. */
   readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
     this.begun.add(async () => {
-      const start = jobStarts.get(this.#parts.peer)
+      const start = jobHooksOf(this.#parts.peer).startJob
       if (start === undefined)
         throw new StoreError(
           'ERR_USAGE',

@@ -1,7 +1,7 @@
 /** The calls that erase a user, and the order of their steps. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { pause, realSurroundings } from '../../store/support/surroundings.ts'

@@ -2,12 +2,12 @@
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { noteWrites } from '../runtime/write-check.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
 import { printFailure } from '../actions/calls.ts'
-import { jobStarts } from '../actions/job-starts.ts'
+import { jobHooksOf } from '../actions/job-starts.ts'
 import { deriveDeclared, type DeclaredDerivation } from '../derive/declared.ts'
 import { printDeriveError } from '../derive/derive.ts'
 import type { NamesUnder } from '../members/erasing.ts'
@@ -44,7 +44,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   const ending = endingWith(peer)
   const basics = { ...given, surroundings, signal: ending.signal }
   const start = jobStartOf(parts, new TakenIds(parts))
-  jobStarts.set(peer, start)
+  jobHooksOf(peer).startJob = start
   const isNoting = hooks.size > 0 || keepsHistory(model)
   noteWrites(
     peer,

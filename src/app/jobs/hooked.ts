@@ -2,6 +2,7 @@
  * Which collections have a hook. A server of `dynamesh start --model` must note their changes, and
  * the model does not tell. So the back end that has started last leaves their names in the cluster.
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { noteWrites } from '../runtime/write-check.ts'
@@ -15,7 +16,7 @@ const id = 'collections'
 const againMs = 2000
 
 const hookedOf = (peer: Peer) =>
-  peer.collection('@jobs-hooked.1', {
+  peer.collection(reservedKeys.hookedCollections, {
     codec: json<readonly string[]>(),
     merge: all => [...new Set(all.flat())].sort()
   })

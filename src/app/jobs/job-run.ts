@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import type { Lane } from '../runtime/lanes.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { currentAuthor } from '../../store/extension/write-author.ts'

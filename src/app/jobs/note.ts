@@ -1,4 +1,5 @@
 /** The note on one change: a line of JSON, and then the bytes of the entry's values. */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { NewWrite } from '../../dynamo/core/versions/record.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
@@ -50,7 +51,10 @@ export function encodeNote(head: NoteHead, { before, after }: Siblings): readonl
 }
 
 export function furtherKeysOf(item: string, first: Uint8Array): readonly string[] {
-  return Array.from({ length: first[0] ?? 0 }, (_, at) => `@jobs:1:part:${item}:${at}`)
+  return Array.from(
+    { length: first[0] ?? 0 },
+    (_, at) => `${reservedKeys.jobs}:1:part:${item}:${at}`
+  )
 }
 
 export function decodeNote(parts: readonly Uint8Array[]): NoteHead & Siblings {

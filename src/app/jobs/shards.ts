@@ -5,6 +5,7 @@
  * not overtake that call. So each back end shows which others it sees, and the shards that it has
  * lost but still works on. Nobody begins until all see the same back ends.
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { Room } from '../actions/room.ts'
 import type { ProposerParts } from '../agree/paxos.ts'
 import { digestOf, shardOf } from './stored.ts'
@@ -38,7 +39,7 @@ export class Shards {
     this.#parts = parts
     this.#running = running
     this.#onChange = onChange
-    this.room = new Room(parts, () => queueMicrotask(() => this.#look()), '@jobs')
+    this.room = new Room(parts, () => queueMicrotask(() => this.#look()), reservedKeys.jobs)
     parts.signal.addEventListener('abort', () => this.#cancelLook?.())
     queueMicrotask(() => this.#look())
   }

@@ -1,14 +1,15 @@
 /** Where jobs and noted changes wait (`README.md`). */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { utf8 } from '../../store/support/text.ts'
 
 /** The number is that of the format. All servers must agree on how many lists there are. */
-export const queuePrefix = '@jobs:1:queue-'
+export const queuePrefix = `${reservedKeys.jobs}:1:queue-`
 export const queueLists: readonly string[] = Array.from({ length: 8 }, (_, at) => queuePrefix + at)
-export const runKey = (id: string): string => `@jobs:1:run:${id}`
-export const scheduleKey = (name: string): string => `@jobs:1:schedule:${name}`
-export const scheduleNamesKey = '@jobs:1:schedules'
+export const runKey = (id: string): string => `${reservedKeys.jobs}:1:run:${id}`
+export const scheduleKey = (name: string): string => `${reservedKeys.jobs}:1:schedule:${name}`
+export const scheduleNamesKey = `${reservedKeys.jobs}:1:schedules`
 
 export interface StoredJob {
   readonly id: string

@@ -1,23 +1,21 @@
-/**
- * Where actions are stored, and which of these keys a device may touch. The names begin with `@`,
- * so that no grant for an app's own data covers them by accident.
- */
+/** Where actions are stored, and which of these keys a device may touch. */
+import { reservedKeys } from './reserved-keys.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey, userOfKey } from '../../store/support/user-name.ts'
 
 /** The collection of the inboxes, and the room in which the back ends meet. */
-export const actionsName = '@actions'
+export const actionsName = reservedKeys.actions
 /** Devices and back ends must agree on these, so their number cannot change. */
 export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
 export const answersGroup = 'answers'
-export const begunList = '@actions:begun'
-export const stuckList = '@actions:stuck'
+export const begunList = `${actionsName}:begun`
+export const stuckList = `${actionsName}:stuck`
 /** How the names of background jobs and hooks begin in that list. A user's `@` is escaped. */
 export const jobSenderPrefix = '@job:'
 /** While this key has a value, back ends begin nothing. The value says who has paused them. */
-export const pauseKey = '@actions:paused'
+export const pauseKey = `${actionsName}:paused`
 export const pausedBy = { operator: 'operator', restore: 'restore' } as const
 
 /** The one action by which pages change teams. */
@@ -49,22 +47,29 @@ export function inboxGroupOf(sender: string): string {
 export const inboxList = (group: string): string => `${actionsName}:${group}`
 export const answersList = (sender: string): string => `${actionsName}:${answersGroup}:${sender}`
 /** `action` is `sender:id`, which is unique in the cluster. */
-export const decisionKey = (action: string): string => `@actions:decision:${action}`
-export const keptClaimsKey = (action: string): string => `@actions:kept:${action}`
+export const decisionKey = (action: string): string => `${actionsName}:decision:${action}`
+export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${action}`
 /** `claimHash` stands for the claim's name, which would make the key too long. */
 export const releaseKey = (action: string, claimHash: string): string =>
-  `@actions:released:${action}:${claimHash}`
-export const crashNotesKey = (action: string): string => `@actions:deciding:${action}`
+  `${actionsName}:released:${action}:${claimHash}`
+export const crashNotesKey = (action: string): string => `${actionsName}:deciding:${action}`
 export const stepKey = (action: string, stepHash: string): string =>
-  `@actions:step:${action}:${stepHash}`
-export const claimKey = (name: string): string => `@actions:claim:${name}`
+  `${actionsName}:step:${action}:${stepHash}`
+export const claimKey = (name: string): string => `${actionsName}:claim:${name}`
 
 /** How the keys and lists begin that record what `apply` has done: steps, released claims and answers. */
 export const doneWorkPrefixes: readonly string[] = [
-  '@actions:step:',
-  '@actions:released:',
-  '@actions:answers:'
+  `${actionsName}:step:`,
+  `${actionsName}:released:`,
+  `${actionsName}:answers:`
 ]
+
+const inboxPrefix = /* @__PURE__ */ inboxList('inbox-')
+
+/** True for the key of an inbox, as a map key. Three bytes come before the name of a list. */
+export function isInboxKey(name: string): boolean {
+  return name.charCodeAt(0) === 0xff && name.startsWith(inboxPrefix, 3)
+}
 
 interface Grant {
   readonly prefix: string | readonly string[]

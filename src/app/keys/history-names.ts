@@ -1,8 +1,10 @@
 /**
  * A history is a collection of the library's own, with the groups of the app's collection. So grants,
- * space and erasing treat it like any other. The number is that of the format.
+ * space and erasing treat it like any other.
  */
-const prefix = '@history.1.'
+import { reservedKeys } from './reserved-keys.ts'
+
+const prefix = reservedKeys.history
 
 export const historyOfName = (name: string): string => prefix + name
 export const isHistory = (name: string): boolean => name.startsWith(prefix)

@@ -1,11 +1,8 @@
 /**
- * The writes that take a right away, or lead to free space. A full server still stores them
- * (`store/engine/disk/reserve-use.ts`), and knows them by their keys.
+ * How a writer marks a write that takes a right away, or leads to free space. A full server still
+ * stores such a write (`app/policy/write-priority.ts`).
  */
-import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
-import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { partsOfSender } from './action-keys.ts'
-import { textOf } from '../../store/support/text.ts'
+import { teamsActionName } from './action-keys.ts'
 
 /** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
 export const removalMark = '-de1e7e'
@@ -18,26 +15,11 @@ export const signUpMark = 'sign-up/'
 /** True for an action that changes a team, and adds no member, invitation or name to it. */
 export function isRemoval(name: string, input: unknown): boolean {
   const { type = '' } = Object(input) as { readonly type?: string }
-  return name === '@teams' && ['remove', 'set-role', 'withdraw', 'delete'].includes(type)
+  return name === teamsActionName && ['remove', 'set-role', 'withdraw', 'delete'].includes(type)
 }
 
-/**
- * True for an inbox whose actions are all removals, and none of its own user. Her unsent edits need
- * the rights that she gives up.
- */
-export function removesOnlyOthers(inbox: Uint8Array, value: Uint8Array | undefined): boolean {
-  const sender = partsOfSender(toMapKey(partsOf(inbox)?.[1] ?? inbox))
-  try {
-    const actions = JSON.parse((value && textOf(value)) ?? '') as readonly {
-      readonly id?: string
-      readonly input?: { readonly user?: string }
-    }[]
-    return actions.every(
-      ({ id, input }) =>
-        id === undefined || (id.includes(removalMark) && input?.user !== sender?.user)
-    )
-  } catch {
-    // A changed page has written something else.
-    return false
-  }
+/** An action's id has the mark behind the digits of its time (`app/actions/stored.ts`). */
+export function isRemovalId(id: unknown): boolean {
+  const timeDigits = 9
+  return typeof id === 'string' && id.startsWith(removalMark, timeDigits)
 }

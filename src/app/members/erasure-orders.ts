@@ -1,13 +1,14 @@
 /** The stored forms of erasing, which back ends and `dynamesh erase` share. All are JSON. */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { textOf } from '../../store/support/text.ts'
 import { hashOf } from '../model/ids.ts'
 import type { Erasure } from './erasure-types.ts'
 
-export const ordersList = '@users-orders'
-export const answersList = '@users-answers'
+export const ordersList = reservedKeys.userOrders
+export const answersList = reservedKeys.userAnswers
 /** While this key has a value, the user is locked out. It has no name in it, because it stays. */
 export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
-export const erasedKeyOfHash = (hash: string): string => `@users:erased:${hash}`
+export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedUsers}${hash}`
 
 /** The value of that key. It tells `dynamesh undo` and `import` what must stay away. */
 export interface Lock {

@@ -6,7 +6,7 @@
 import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'

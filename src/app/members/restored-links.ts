@@ -2,6 +2,7 @@
  * Takes the invitations that a restore has ended out of the teams' lists, so that no admin's page
  * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
@@ -10,7 +11,7 @@ import { forEach, type Memberships } from './memberships.ts'
 import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
 
 /** It has the time of the last restore for which that is done, so other starts read no team. */
-const doneKey = '@teams:restored'
+const doneKey = `${reservedKeys.teamState}restored`
 const backoff = { firstMs: 2000, longestMs: 300_000 }
 
 /** Runs until it has succeeded or the signal aborts, and never rejects. */

@@ -1,4 +1,5 @@
 /** The lists that pages read, and from which grants are made. Only back ends write them. */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
@@ -48,15 +49,15 @@ export interface SummaryRow extends Versioned, TeamSummary {
 
 export type Membership = Required<TeamRow> & { readonly id: string }
 
-export const teamListName = '@team'
-export const userListName = '@teams-of'
-export const erasingListName = '@teams-erasing'
-export const allTeamsListName = '@teams-all'
+export const teamListName = reservedKeys.membersOfTeam
+export const userListName = reservedKeys.teamsOfUser
+export const erasingListName = reservedKeys.erasingTeams
+export const allTeamsListName = reservedKeys.allTeams
 export const aboutId = '@about'
 /** The version of this row of a user's list is her generation. */
 export const generationId = '@generation'
 export const actionName = teamsActionName
-export const rosterKey = (team: string): string => `@teams:roster:${team}`
+export const rosterKey = (team: string): string => `${reservedKeys.teamState}roster:${team}`
 
 function versioned<Row extends Versioned>(peer: Peer, name: string): CodecCollection<Row> {
   const merge = (rows: readonly Row[]): Row =>
@@ -83,7 +84,7 @@ export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
 
 /** The team of each change that a back end's own call has begun, and not finished. */
 export const unsettledOf = (peer: Peer): CodecCollection<string> =>
-  peer.collection('@teams-unsettled', { codec: json<string>(), merge: 'last-write-wins' })
+  peer.collection(reservedKeys.unsettledTeams, { codec: json<string>(), merge: 'last-write-wins' })
 
 /** A user's teams in the order of joining, so that a new one never takes the place of an old one. */
 export function membershipsIn(rows: readonly Entry<TeamRow>[]): readonly Membership[] {

@@ -5,9 +5,3 @@
  * other work: a kind that only one tab has, and the id of an action that founds a team.
  */
 export const awaited = { inTab: '@tab ', founding: '@founding ' } as const
-
-/** What the part of a device's actions can tell the outbox. */
-export interface Foundings {
-  /** Resolves when the action with this id has founded its team, and the ticket has that. */
-  founded(id: string, signal: AbortSignal): Promise<void>
-}

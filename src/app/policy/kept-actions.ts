@@ -4,15 +4,17 @@
  */
 import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
-import type { Storage } from '../../dynamo/ports/storage.ts'
-import { metaKey } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { maximalSiblings } from '../../dynamo/core/versions/record.ts'
+import type {
+  FreshRead,
+  Journal,
+  JournalEnvironment,
+  KeyValue
+} from '../../store/extension/policy.ts'
 import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
-import { intactRows } from '../../store/engine/disk/intact-rows.ts'
-import type { Write } from '../../store/sync/outbox/entry.ts'
-import type { SenderParts } from '../../store/sync/outbox/sender.ts'
+import { elementsOf } from './untrusted-json.ts'
 
 /** The fields of `app/actions/stored.ts` that matter here. */
 interface Action {
@@ -33,27 +35,22 @@ interface Row {
   readonly value: Uint8Array
 }
 
-/** Gives a key as the device shows it after a fresh read, or `undefined` if the read has failed. */
-type Read = (key: Uint8Array) => Promise<WholeRecord | undefined>
-
-const rowKey = (id = ''): Uint8Array => metaKey(`sent-action/1/${id}`)
+const rowPrefix = 'sent-action/1/'
 const readsAtOnce = 16
 
-export class KeptActions {
-  readonly #parts: SenderParts
-  readonly #storage: Storage
+export class KeptActions implements Journal {
+  readonly #environment: JournalEnvironment
   /** The latest first. They are read when they are first needed, and changes take turns. */
   #rows: Promise<readonly Row[]> | undefined
 
-  constructor(parts: SenderParts, storage: Storage) {
-    this.#parts = parts
-    this.#storage = storage
+  constructor(environment: JournalEnvironment) {
+    this.#environment = environment
   }
 
   /** The owners have acknowledged this write of an inbox. */
-  keep({ key, value }: Write): void {
+  keep({ key, value }: KeyValue): void {
     const sender = textOf(partsOf(key)?.[1] ?? key) ?? ''
-    const keptAtMs = Math.floor(this.#parts.clock.wallMs())
+    const keptAtMs = Math.floor(this.#environment.wallMs())
     const actions = actionsIn(value)
       .filter(({ name }) => name !== '')
       .map(({ id, order, name, input, retries }) => ({
@@ -75,13 +72,13 @@ export class KeptActions {
    * The writes that put the actions without an answer back into their inboxes, marked as lost. A back
    * end refuses those, unless it has decided on them. `undefined` if a read has failed.
    */
-  async lost(read: Read): Promise<readonly Pick<Write, 'key' | 'value'>[] | undefined> {
+  async lost(read: FreshRead): Promise<readonly KeyValue[] | undefined> {
     const rows = await (this.#rows ??= this.#load())
     const kept = rows.map(({ action }) => action).filter(action => this.#isYoung(action))
     const writes = []
     for (const sender of new Set(kept.map(action => action.sender))) {
       const key = keyBytes([inboxList(inboxGroupOf(sender)), sender])
-      if (this.#parts.tickets?.grants('read', key) === false) continue
+      if (!this.#environment.mayRead(key)) continue
       // The inbox is read first, because an action leaves it only after its answer.
       const inbox = await read(key)
       if (inbox === undefined) return undefined
@@ -109,7 +106,7 @@ export class KeptActions {
 
   /** The answer of an older action may have expired. */
   #isYoung({ keptAtMs }: Kept): boolean {
-    return this.#parts.clock.wallMs() - keptAtMs < actionRecordMsMax
+    return this.#environment.wallMs() - keptAtMs < actionRecordMsMax
   }
 
   async #add(rows: readonly Row[], actions: readonly Kept[]): Promise<readonly Row[]> {
@@ -128,24 +125,20 @@ export class KeptActions {
     const operations = [
       ...rows
         .filter(row => !staying.has(row))
-        .map(({ action }) => ({ type: 'delete', key: rowKey(action.id) }) as const),
+        .map(({ action }) => ({ name: rowPrefix + action.id })),
       ...added
         .filter(row => staying.has(row))
-        .map(({ action, value }) => ({ type: 'put', key: rowKey(action.id), value }) as const)
+        .map(({ action, value }) => ({ name: rowPrefix + action.id, value }))
     ]
     // On a full disk they serve from memory, until the page is closed.
-    if (operations.length > 0) await this.#storage.write(operations).catch(() => undefined)
+    if (operations.length > 0) await this.#environment.write(operations).catch(() => undefined)
     return [...staying]
   }
 
   async #load(): Promise<readonly Row[]> {
     const rows: Row[] = []
     try {
-      for await (const { value } of intactRows(
-        this.#storage,
-        { prefix: rowKey() },
-        () => undefined
-      ))
+      for await (const { value } of this.#environment.rows(rowPrefix))
         for (const action of actionsIn(value))
           rows.push({ action: action as Kept, value: value.slice() })
     } catch {
@@ -157,7 +150,7 @@ export class KeptActions {
 
 const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
 
-async function unanswered(actions: readonly Kept[], read: Read): Promise<Kept[] | undefined> {
+async function unanswered(actions: readonly Kept[], read: FreshRead): Promise<Kept[] | undefined> {
   const found: Kept[] = []
   for (let from = 0; from < actions.length; from += readsAtOnce) {
     const some = actions.slice(from, from + readsAtOnce)
@@ -170,12 +163,10 @@ async function unanswered(actions: readonly Kept[], read: Read): Promise<Kept[] 
   return found
 }
 
-/** Stubs have no `id`. A changed page may have written anything. */
+/** Stubs have no `id`. */
 function actionsIn(value: Uint8Array | undefined): readonly Action[] {
-  try {
-    const list = JSON.parse((value && textOf(value)) ?? '[]') as readonly Action[]
-    return list.filter(({ id }) => typeof id === 'string' && id.length <= 32)
-  } catch {
-    return []
-  }
+  const elements: readonly Partial<Action>[] = elementsOf(value) ?? []
+  return elements.filter(
+    (each): each is Action => typeof each.id === 'string' && each.id.length <= 32
+  )
 }

@@ -9,13 +9,13 @@
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { actionsName, pausedBy, pauseKey } from '../keys/action-keys.ts'
-import { isInboxKey } from '../../store/support/inbox-key.ts'
-import { textOf, utf8 } from '../../store/support/text.ts'
-import type { Run } from '../../store/engine/driver/run.ts'
-import { checkRequestOptions } from '../../store/engine/input/options.ts'
-import type { Requests } from '../../store/sync/requests/requests.ts'
-import type { BackupEntry } from '../../store/sync/device/backup-format.ts'
+import type {
+  ImportedEntry,
+  ImportEnvironment,
+  ImportFilter
+} from '../../store/extension/policy.ts'
+import { actionsName, isInboxKey, pausedBy, pauseKey } from '../keys/action-keys.ts'
+import { textOf } from '../../store/support/text.ts'
 
 /**
  * The pause outlasts the restore, because the next server's backup may follow. It is set again now
@@ -25,18 +25,20 @@ const pauseMs = { after: 15_000, again: 5000 } as const
 /** A device has a few writes of one inbox. */
 const inboxesOfDeviceMax = 64
 
-export class RestorePause {
-  readonly #run: Run
-  readonly #requests: Requests
+export class RestorePause<Entry extends ImportedEntry> implements ImportFilter<Entry> {
+  readonly #environment: ImportEnvironment
   #setAtMs: number | undefined
   #hasActions = false
   #isOfServer = false
   /** The inboxes of what may be a device's export. */
-  #inboxes: BackupEntry[] = []
+  #inboxes: Entry[] = []
 
-  constructor(run: Run, requests: Requests) {
-    this.#run = run
-    this.#requests = requests
+  constructor(environment: ImportEnvironment) {
+    this.#environment = environment
+  }
+
+  get advice(): string | undefined {
+    return this.isSet ? 'Actions wait until then, or until `dynamesh actions resume`.' : undefined
   }
 
   get isSet(): boolean {
@@ -44,8 +46,8 @@ export class RestorePause {
   }
 
   /** Returns the entries to merge now. A pause that a backup has is over. */
-  async before(entries: readonly BackupEntry[]): Promise<readonly BackupEntry[]> {
-    const nowMs = this.#run.clock.monotonicMs()
+  async before(entries: readonly Entry[]): Promise<readonly Entry[]> {
+    const nowMs = this.#environment.monotonicMs()
     if (!this.isSet) {
       this.#hasActions ||= entries.some(isOfActions)
       this.#inboxes.push(...entries.filter(isInbox))
@@ -61,31 +63,24 @@ export class RestorePause {
       this.#setAtMs = nowMs
       await this.#set(undefined)
     }
-    const due = this.isSet ? [...this.takeInboxes(), ...others] : others
+    const due = this.isSet ? [...this.takeDeferred(), ...others] : others
     return due.filter(({ key }) => textOf(key) !== pauseKey)
   }
 
-  /** The entries to merge when the owners have all others. */
-  takeInboxes(): readonly BackupEntry[] {
+  takeDeferred(): readonly Entry[] {
     return this.#inboxes.splice(0)
   }
 
   /** Only a restore that has succeeded ends the pause. */
   async end(): Promise<void> {
-    const { clock, protocol } = this.#run
-    if (this.isSet)
-      await this.#set(Math.ceil(clock.wallMs() - protocol.clockLeadMs) + pauseMs.after)
+    if (this.isSet) await this.#set(Math.ceil(this.#environment.wallMs()) + pauseMs.after)
   }
 
   async #set(expiresAt: number | undefined): Promise<void> {
-    const { options } = this.#run
-    const key = utf8(pauseKey)
-    const reading = checkRequestOptions(options, 'get', undefined)
-    const writing = checkRequestOptions(options, 'put', { expiresAt })
-    const { texts, context } = await this.#requests.get(key, reading)
+    const { texts, replace } = await this.#environment.read(pauseKey)
     if (texts.includes(pausedBy.operator)) return
     try {
-      await this.#requests.put(key, context, utf8(pausedBy.restore), writing)
+      await replace(pausedBy.restore, expiresAt)
     } catch (error) {
       // A restore needs no quorum. The back ends do, and the write reaches the owners with the copies.
       if (!isStoreError(error) || error.code !== 'ERR_WRITE_QUORUM') throw error
@@ -93,16 +88,16 @@ export class RestorePause {
   }
 }
 
-function isOfActions({ key }: BackupEntry): boolean {
+function isOfActions({ key }: ImportedEntry): boolean {
   return textOf(partsOf(key)?.[0] ?? key)?.startsWith(`${actionsName}:`) === true
 }
 
-function isInbox({ key }: BackupEntry): boolean {
+function isInbox({ key }: ImportedEntry): boolean {
   return isInboxKey(toMapKey(key))
 }
 
 /** A server's copy counts as unsent while it has a hint. But no device writes an answer. */
-function isOnlyOnServers(entry: BackupEntry): boolean {
+function isOnlyOnServers(entry: ImportedEntry): boolean {
   const { kind } = entry
   return kind === 'replica' || (kind === 'unsent' && isOfActions(entry) && !isInbox(entry))
 }

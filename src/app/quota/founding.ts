@@ -2,6 +2,7 @@
  * Bounds the teams that a user founds from pages. Her teams are a value of `agree`, so two devices
  * cannot both take the last place, and a team that she has left keeps its place.
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { agree } from '../agree/agree.ts'
 import { generationOf, hashOf } from '../model/ids.ts'
@@ -27,7 +28,10 @@ export async function takePlace(
   const foundedMax = rules.space?.foundedMax
   if (foundedMax === undefined) return undefined
   if (foundedMax === 0) return 'no founding'
-  const [key, nowMs] = [`@teams:founded:${hashOf(user)}`, Math.floor(realSurroundings.wallMs())]
+  const [key, nowMs] = [
+    `${reservedKeys.teamState}founded:${hashOf(user)}`,
+    Math.floor(realSurroundings.wallMs())
+  ]
   // She may have founded these before the app had the bound.
   const held = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)

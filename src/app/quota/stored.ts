@@ -1,4 +1,5 @@
 /** The rows in which servers keep the count of each account (`README.md`). Only servers write them. */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
@@ -16,7 +17,7 @@ export type Cell = readonly [version: number, bytes: number | null]
  */
 export type Row = Readonly<Record<string, Cell>>
 
-export const ledgerListName = '@teams-space'
+export const ledgerListName = reservedKeys.quotaLedger
 export const shownId = 'space'
 
 export function merged(rows: readonly Row[]): Row {

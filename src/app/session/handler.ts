@@ -2,6 +2,7 @@
  * The routes of a session, behind an application's login. `GET /` says who is logged in, and
  * `POST /tickets/PEER_ID` signs a ticket with that user's grants.
  */
+import { limitUserConnections } from './user-connections.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -66,8 +67,6 @@ export type InnerSessionHandler<Extra> = SessionHandler<Extra> & {
 export interface Signer {
   readonly issueTicket: (key: string, options: TicketOptions) => string
   readonly authorityOf: (key: string) => string
-  /** From now on, the peer admits only so many devices of one user at a time. */
-  readonly limitUserConnections?: (peer: Peer, connectionsMax: number) => void
 }
 
 const METHODS = 'GET, POST'
@@ -76,7 +75,7 @@ const hourMs = 3_600_000
 const attemptsMax = 3
 
 export function sessionHandlerOn<Extra>(
-  { issueTicket, authorityOf, limitUserConnections }: Signer,
+  { issueTicket, authorityOf }: Signer,
   options: SessionHandlerOptions<Extra>
 ): SessionHandler<Extra> {
   const shared = ['login', 'path', 'origins', 'onError']
@@ -91,7 +90,7 @@ export function sessionHandlerOn<Extra>(
   const { peer, key } = options
   const authority = authorityOf(key)
   const devices = new TicketedDevices(peer, lifetimeMs, devicesMax ?? devicesOfUser.most)
-  limitUserConnections?.(peer, devicesMax ?? devicesOfUser.connected)
+  limitUserConnections(peer, devicesMax ?? devicesOfUser.connected)
 
   let isErased: ((user: string) => Promise<boolean>) | undefined
 

@@ -1,7 +1,7 @@
 /** Opens the peer, the actions and the files of whoever is logged in, and signs that user out. */
+import { hooksOf } from '../../store/extension/hooks.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ForgetResult } from '../../store/api/device.ts'
-import { usersOfPeers } from '../../store/api/first-value.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
@@ -67,7 +67,7 @@ export async function openSessionOn(
       peer,
       headers: () => login.server.headers(user)
     })
-    usersOfPeers.set(peer, user)
+    hooksOf(peer).user = user
     makeWaitingEdits(peer)
     return new UserSession(login, user, peer, files)
   } catch (error) {

@@ -2,6 +2,7 @@
  * The devices of each user that may hold a valid ticket. They are a list in the cluster, so every
  * app server knows them, and they expire with their tickets.
  */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -107,4 +108,4 @@ export class TicketedDevices {
 
 const peerIdOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
 
-export const devicesListOf = (user: string): string => `@devices:${userInKey(user)}`
+export const devicesListOf = (user: string): string => `${reservedKeys.devices}${userInKey(user)}`

@@ -1,19 +1,18 @@
 /** Bounds the open connections of each user, so that a few accounts cannot take all of a server's. */
+import { hooksOf } from '../../store/extension/hooks.ts'
 import type { TicketTerms } from '../../dynamo/core/members/ticket.ts'
 import { answersList, partsOfSender } from '../keys/action-keys.ts'
 import { textOf } from '../../store/support/text.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { isDirect, runOf } from '../../store/peer/service/direct-link.ts'
 
 /** Each admission asks about all connected clients, and a ticket may have a thousand grants. */
 const users = new WeakMap<TicketTerms, string | undefined>()
 
 /** A ticket does not say which session handler has signed it, so the highest bound counts. */
 export function limitUserConnections(peer: Peer, connectionsMax: number): void {
-  if (!isDirect(peer)) return
-  const { userLimit } = runOf(peer).options
-  userLimit.userOf = userOf
-  userLimit.connectionsMax = Math.max(connectionsMax, userLimit.connectionsMax ?? 0)
+  const hooks = hooksOf(peer)
+  hooks.userOf = userOf
+  hooks.connectionsMax = Math.max(connectionsMax, hooks.connectionsMax ?? 0)
 }
 
 function userOf(terms: TicketTerms): string | undefined {

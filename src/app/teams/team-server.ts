@@ -2,7 +2,7 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { endingWith } from '../runtime/stopping.ts'

@@ -1,4 +1,5 @@
 /** The check that a server makes of each write of a client (`README.md`). */
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { documentOf, entryOfWrite } from '../../dynamo/core/document-log.ts'
 import { reasonLengthMax } from '../../dynamo/core/limits.ts'
@@ -69,7 +70,8 @@ function verdictOf(
   const end = toMapKey(list).search(/[:/]|$/)
   const name = textOf(list.subarray(0, end)) ?? ''
   // A grant of the app's own may cover everything.
-  if (isHistory(name) || name.startsWith('@jobs')) return rejected('Only the server writes here.')
+  if (isHistory(name) || name.startsWith(reservedKeys.jobs))
+    return rejected('Only the server writes here.')
   const collection = model.collections.get(name)
   if (collection === undefined)
     return isOfApp || name.startsWith('@')

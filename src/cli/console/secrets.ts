@@ -1,9 +1,10 @@
 /** The lists and keys that the console never opens, because a reader could log in with what they have. */
+import { reservedKeys } from '../../app/keys/reserved-keys.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isOfAccounts } from './accounts.ts'
 
 /** The inputs of jobs, and the results of their steps. */
-const prefixesOfJobs = ['@jobs:1:queue-', '@actions:step:@job:']
+const prefixesOfJobs = [`${reservedKeys.jobs}:1:queue-`, `${reservedKeys.actions}:step:@job:`]
 
 /** `name` is that of a list, or of a plain key. */
 export function hasSecrets(name: string): boolean {

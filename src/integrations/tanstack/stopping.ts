@@ -4,7 +4,7 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
-import { holdUpStop, type BeforeStop } from '../../store/support/before-stop.ts'
+import { holdUpStop, type BeforeStop } from '../../store/extension/hooks.ts'
 
 const checkEveryMs = 100
 

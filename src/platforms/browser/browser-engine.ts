@@ -2,6 +2,7 @@
  * The part of `dynamesh` in a browser that is loaded on demand: the protocol, the storage and
  * libp2p, as far as a client needs them. `browser-member.ts` has the rest.
  */
+import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { EarlyDial } from '../../adapters/libp2p/early-dial.ts'
@@ -67,6 +68,7 @@ export function engineParts(
         random
       }),
     loadMemberCode: async () => (await loadMember()).memberCode,
+    outboxPolicy,
     clusterKey: async (secret, cluster) => (await loadMember()).clusterKey(secret, cluster),
     isLocal,
     checkAddress: address =>

@@ -1,4 +1,6 @@
 /** The adapters and defaults of a peer under Node.js. */
+import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
+import { replicaPolicy } from '../../app/policy/replica-policy.ts'
 import { nodejsClusterKey } from '../../adapters/identity/cluster-key.nodejs.ts'
 import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
 import { nodejsVerifier } from '../../adapters/identity/ed25519-verifier.nodejs.ts'
@@ -10,7 +12,7 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
-import { memberCode } from '../../store/peer/service/member-code.ts'
+import { memberCodeWith } from '../../store/peer/service/member-code.ts'
 import { releasedPlatform, type ReleasedPlatform } from '../earlier-releases/released-platform.ts'
 import { rowMigration } from '../../store/engine/disk/earlier-releases/row-migration.ts'
 
@@ -41,7 +43,8 @@ export function platformWith(
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
     network: settings => libp2pNetwork({ ...settings, ...network, clock, random }),
-    loadMemberCode: async () => memberCode,
+    loadMemberCode: async () => memberCodeWith(replicaPolicy),
+    outboxPolicy,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),
     isLocal,

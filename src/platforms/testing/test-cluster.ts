@@ -3,6 +3,8 @@
  * their storage and their network are in memory. So it needs neither sockets nor libp2p, which do
  * not work among the globals of jsdom.
  */
+import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
+import { replicaPolicy } from '../../app/policy/replica-policy.ts'
 import { clusterKey } from '../../adapters/identity/cluster-key.ts'
 import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { memoryAddress, memoryHub } from '../../adapters/memory/memory-network.ts'
@@ -12,7 +14,7 @@ import { systemRandom } from '../../adapters/system/system-random.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isKeyId, type PeerId } from '../../dynamo/core/identifiers.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
-import { memberCode, type PeerPlatform } from '../../store/peer/service/member-code.ts'
+import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/member-code.ts'
 import { issuedTicket } from '../../store/engine/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -174,7 +176,8 @@ function memoryPlatform(): PeerPlatform {
     },
     clock: systemClock(),
     random: systemRandom(),
-    loadMemberCode: async () => memberCode,
+    loadMemberCode: async () => memberCodeWith(replicaPolicy),
+    outboxPolicy,
     inspector: ringPeer => new Inspector(ringPeer),
     verifier: ed25519Verifier,
     identity: ed25519Identity,

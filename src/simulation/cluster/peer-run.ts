@@ -6,6 +6,8 @@
  * never, once the run has ended. Then nothing that its code still does has any effect, as if the
  * process were gone.
  */
+import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
+import { replicaPolicy } from '../../app/policy/replica-policy.ts'
 import { Writer } from '../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -15,7 +17,7 @@ import type { Storage } from '../../dynamo/ports/storage.ts'
 import type { Effect, PutOutcome } from '../../dynamo/protocol/machine/effect.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
-import { memberCode, type PeerPlatform } from '../../store/peer/service/member-code.ts'
+import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/member-code.ts'
 import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -174,7 +176,8 @@ export class PeerRun {
       identity: () => simulatedSigner(peer),
       storage: () => this.#storage(),
       network: () => this.#network(),
-      loadMemberCode: async () => memberCode,
+      loadMemberCode: async () => memberCodeWith(replicaPolicy),
+      outboxPolicy,
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
       inspector: ringPeer =>
         this.#host.parts.profile.durable === false ? undefined : new Inspector(ringPeer),

@@ -1,4 +1,5 @@
 /** Which rendered rows a live value takes, and what it shows of them before it has read anything. */
+import { hooksOf } from '../extension/hooks.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { partBytes } from '../support/key-input.ts'
@@ -10,9 +11,6 @@ import { unknownEntries, unknownEntry } from './unknown.ts'
 
 export type LiveRows<Value> = LiveEntries<Value> | LiveEntry<Value>
 
-/** The user of each peer that a session has opened. A peer itself knows only its grants. */
-export const usersOfPeers: WeakMap<object, string> = /* @__PURE__ */ new WeakMap()
-
 /**
  * Rows that were read before a change which this page has shown, as when a router has fetched them
  * ahead of a click. They are merged with the device's copy like any others, but never shown alone.
@@ -20,7 +18,7 @@ export const usersOfPeers: WeakMap<object, string> = /* @__PURE__ */ new WeakMap
 export const outdatedRows: WeakSet<Rendered> = /* @__PURE__ */ new WeakSet()
 
 export function isForPeer({ user, cluster }: RenderedRows, peer: object): boolean {
-  return (usersOfPeers.get(peer) ?? user) === user && Reflect.get(peer, 'cluster') === cluster
+  return (hooksOf(peer).user ?? user) === user && Reflect.get(peer, 'cluster') === cluster
 }
 
 /** `initial`, if it has this range or entry of the collection. Before there is one, any list fits. */

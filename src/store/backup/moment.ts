@@ -1,4 +1,5 @@
 /** All streams of a bucket at one moment, as an ordinary backup and a list of files. */
+import type { ReplicaPolicy } from '../extension/policy.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import {
@@ -6,8 +7,6 @@ import {
   backupBlockCopiesMax,
   partBytesMaxDefault
 } from '../../dynamo/core/limits.ts'
-import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
-import { listNameOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { recordBytesGuess } from '../../dynamo/core/versions/record-writing.ts'
 import { missingParts } from '../../dynamo/core/versions/record-parts.ts'
 import { emptyRecord, mergeRecords, type StoredRecord } from '../../dynamo/core/versions/record.ts'
@@ -24,16 +23,6 @@ import { rowKinds, type Row } from './format.ts'
 import { endsOf, type Listed } from './listing.ts'
 import type { Origin, StreamEnds } from './note.ts'
 import { damage, Replay, timeText, type Reading } from './replay.ts'
-
-/** A restore of an earlier moment takes these rows from the last one, so that it lets nobody back in. */
-const lockOuts = [rowKinds.revocation, `${rowKinds.record}@users:erased:`]
-/**
- * These come from the last moment alone. A merge with the earlier rows would bring back each login and
- * passkey whose tombstone has been reaped.
- */
-const isOfAccounts = (key: string): boolean =>
-  key.startsWith(rowKinds.record) &&
-  listNameOf(key.slice(rowKinds.record.length))?.startsWith(accountsPrefix) === true
 
 export class Moment {
   /** All commits up to this time are in it. */
@@ -95,19 +84,17 @@ export class Moment {
     yield* block.take()
   }
 
-  /** The same, with who has been erased or revoked since, and with the latest accounts. */
-  async *blocksToRestore(): AsyncGenerator<BackupBlock> {
+  /** The same, with the latest revocations, and the latest state of the keys that the policy names. */
+  async *blocksToRestore(policy: ReplicaPolicy): AsyncGenerator<BackupBlock> {
     const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#reading
     const isFromLast = (key: string): boolean =>
-      atMs !== undefined && !takesOldAccounts && isOfAccounts(key)
+      atMs !== undefined && !takesOldAccounts && restorePointOf(policy, key) === 'latest'
     yield* this.blocks(key => !isFromLast(key))
     if (atMs === undefined) return
     let isWhole = true
     const gap = (): void => void (isWhole = false)
     const last = await Moment.read({ sealed, newRowMap, skipsDamage: true, gap })
-    yield* (
-      last?.blocks(key => isFromLast(key) || lockOuts.some(start => key.startsWith(start))) ?? []
-    )
+    yield* last?.blocks(key => isFromLast(key) || restorePointOf(policy, key) === 'both') ?? []
     if (isWhole) return
     this.#reading.gap(
       'The later moments have a gap. Erase again whom you have erased since. Logins and passwords that were ended since may work again.'
@@ -231,4 +218,12 @@ function tooEarlyError({ sealed }: Reading, streams: readonly Listed[]): StoreEr
           'Otherwise restore a file, or name an empty place in DYNAMESH_BACKUP to begin without data.'
       : `The backup in ${location} goes back to ${timeText(firstMs)}. Name that time or a later one.`
   )
+}
+
+function restorePointOf(
+  policy: ReplicaPolicy,
+  row: string
+): ReturnType<ReplicaPolicy['restorePointOf']> {
+  if (row.startsWith(rowKinds.record)) return policy.restorePointOf(keyOfRow(fromMapKey(row)))
+  return row.startsWith(rowKinds.revocation) ? 'both' : 'chosen'
 }

@@ -2,7 +2,7 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../dynamo/core/limits.ts'
 import { isGone } from '../../dynamo/core/members/member-status.ts'
-import { setBackupWait } from '../support/backed-up.ts'
+import { hooksOf } from '../extension/hooks.ts'
 import type { StreamTimes } from '../support/bucket.ts'
 import { metric } from '../support/prometheus-text.ts'
 import type { BackupStatus } from '../api/backup.ts'
@@ -99,7 +99,7 @@ export class BackupStream {
       if (isRestored || !(isOutage(error) || this.#mayYetJoin(error))) throw error
       void this.#claimLater(error)
     }
-    setBackupWait(this.#peer, () => this.backedUp())
+    hooksOf(this.#peer).awaitBackup = () => this.backedUp()
     this.#run.protocol.serveBackupFlushes(() => this.backedUp())
   }
 

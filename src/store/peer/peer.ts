@@ -103,7 +103,7 @@ import {
   untilStopped,
   withReason
 } from '../engine/runtime/stop-reason.ts'
-import { afterBindings } from '../support/before-stop.ts'
+import { hooksKey } from '../extension/hooks.ts'
 import { OptionReader } from '../support/option-reader.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
@@ -147,6 +147,8 @@ export class PublicPeer extends EventTarget implements Peer {
       clearings: this.#clearings,
       notices
     }
+    // Not enumerable, so that a logged peer does not print it.
+    Object.defineProperty(this, hooksKey, { value: link.options.hooks, configurable: true })
     link.attach(this)
   }
 
@@ -307,10 +309,11 @@ export class PublicPeer extends EventTarget implements Peer {
 
   async sent(options?: SentOptions): Promise<void> {
     const reader = new OptionReader('sent options', options, ['signal', 'except', 'exceptActions'])
-    const [signal, actions] = [reader.signal('signal'), reader.boolean('exceptActions', false)]
+    const signal = reader.signal('signal')
+    const dependents = reader.boolean('exceptActions', false)
     reader.finish()
     const key = options?.except === undefined ? undefined : keyBytes(options.except)
-    await this.#link.call('sent', { signal }, { key, actions })
+    await this.#link.call('sent', { signal }, { key, dependents })
   }
 
   addPart(part: DevicePart): () => void {
@@ -411,7 +414,7 @@ export class PublicPeer extends EventTarget implements Peer {
     return rejecting(() => {
       this.#link.mustRun()
       const caller = { signal: checkSignal('leave', options) }
-      return afterBindings(this, this.#link.options, () => this.#link.call('leave', caller))
+      return this.#afterHooks(() => this.#link.call('leave', caller))
     })
   }
 
@@ -442,7 +445,14 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   stop(): Promise<void> {
-    return afterBindings(this, this.#link.options, () => this.#link.stop())
+    return this.#afterHooks(() => this.#link.stop())
+  }
+
+  /** Calls `stop` synchronously, unless a hook has something to wait for. */
+  #afterHooks(stop: () => Promise<void>): Promise<void> {
+    const { options } = this.#link
+    const waits = [...options.hooks.beforeStop].flatMap(hook => hook(options) ?? [])
+    return waits.length === 0 ? stop() : Promise.all(waits).then(stop)
   }
 
   stopped(): Live<StoreError | undefined> {

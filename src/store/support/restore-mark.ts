@@ -4,7 +4,7 @@
  */
 import { restoresToldMax, spareCopyMsMin } from '../../dynamo/core/limits.ts'
 
-const key = '@restored'
+export const restoredKey = '@restored'
 /** Release 0.5.0 writes only the first key, so this one counts while both name the same time. */
 const detailsKey = '@restored-from'
 
@@ -49,7 +49,7 @@ export async function markRestored(
     rolledBackAtMs: isEndOfStream ? last.rolledBackAtMs : atMs
   }
   await peer.update(detailsKey, () => JSON.stringify({ format: 1, ...mark }))
-  await peer.update(key, () => String(atMs))
+  await peer.update(restoredKey, () => String(atMs))
 }
 
 /** Milliseconds since 1970, and 0 if there has been no restore. */
@@ -57,7 +57,7 @@ export async function restoredAtMs(
   peer: Pick<Marked, 'get'>,
   quorum: object = {}
 ): Promise<number> {
-  const { texts } = await peer.get(key, quorum)
+  const { texts } = await peer.get(restoredKey, quorum)
   return Math.max(0, ...texts.map(text => Number(text) || 0))
 }
 

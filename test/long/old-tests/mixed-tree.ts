@@ -1,6 +1,7 @@
 /** A checkout of a release, in which a later product stands in place of the release's own. */
 import { execFileSync } from 'node:child_process'
 import {
+  appendFileSync,
   cpSync,
   existsSync,
   globSync,
@@ -11,19 +12,16 @@ import {
   symlinkSync,
   writeFileSync
 } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { projectFolder } from '../../setup/project.ts'
 
-/** Private modules below `src/` that earlier tests import, with their present places. */
-const movedModules = {
-  'cli/access/control/endpoint.ts': 'platforms/nodejs/control/endpoint.ts',
-  'cli/access/control/frame.ts': 'platforms/nodejs/control/frame.ts',
-  'cli/access/control/server.ts': 'platforms/nodejs/control/server.ts',
-  'cli/access/list-pages.ts': 'platforms/nodejs/control/list-pages.ts',
-  'cli/access/ring-tools.ts': 'platforms/nodejs/control/ring-tools.ts',
-  'cli/demo/pass.ts': 'cli/console/pass.ts',
-  'cli/terminal/escape.ts': 'support/escape.ts',
-  'store/disk/migration': 'store/disk/earlier-releases/migration'
+/** Private functions that earlier tests import and that are gone, as text to append to a module. */
+const removedFunctions = {
+  'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
+    export const backedUp = peer => hooksOf(peer).awaitBackup?.()
+    export const setBackupWait = (peer, wait) => void (hooksOf(peer).awaitBackup = wait)`,
+  'src/store/api/first-value.ts':
+    'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'
 }
 
 /** It is a clone, because some tests read still earlier releases from the history. */
@@ -41,15 +39,36 @@ export function putProductInto(tree: string, build: string): void {
     rmSync(join(tree, part), { recursive: true, force: true })
     cpSync(join(build, part), join(tree, part), { recursive: true })
   }
-  for (const [before, now] of Object.entries(movedModules))
-    if (existsSync(join(tree, 'src', now)))
-      symlinkSync(join(tree, 'src', now), join(tree, 'src', before))
+  for (const [before, now] of movedModules(tree)) {
+    if (existsSync(join(tree, before)) || !existsSync(join(tree, now))) continue
+    mkdirSync(dirname(join(tree, before)), { recursive: true })
+    symlinkSync(join(tree, now), join(tree, before))
+  }
+  if (existsSync(join(tree, 'src/store/extension')))
+    for (const [module, text] of Object.entries(removedFunctions)) {
+      mkdirSync(dirname(join(tree, module)), { recursive: true })
+      appendFileSync(join(tree, module), text)
+    }
   keepSignerOfBrowserTests(tree)
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
   for (const name of readdirSync(join(build, 'node_modules')))
     if (name === '.bin' || !name.startsWith('.'))
       symlinkSync(join(build, 'node_modules', name), join(tree, 'node_modules', name), 'junction')
+}
+
+/** Earlier tests import private modules by their old paths. Git knows each later path of those. */
+function movedModules(tree: string): readonly (readonly [before: string, later: string])[] {
+  const git = (cwd: string, ...words: string[]): string =>
+    execFileSync('git', words, { cwd, encoding: 'utf8', maxBuffer: 2 ** 26 }).trim()
+  const commits = `${git(tree, 'rev-parse', 'HEAD')}..HEAD`
+  const renames = '--topo-order --format= --name-status --diff-filter=R -M30% -l0'.split(' ')
+  // The latest rename comes first, so the link of an earlier one leads to a path that exists.
+  const log = git(projectFolder, 'log', ...renames, commits, '--', 'src')
+  return Array.from(log.matchAll(/^R\d+\t(.+)\t(.+)$/gm), ([, before = '', later = '']) => [
+    before,
+    later
+  ])
 }
 
 /** Tests in a browser sign their tickets with a private module, which needs Node.js today. */

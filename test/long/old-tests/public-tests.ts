@@ -4,7 +4,7 @@ import { join, posix } from 'node:path'
 
 /** An entry, the calls of a peer or a binding, the command line, a built file, or an example. */
 const publicPath =
-  /\bsrc\/(entry\/|store\/(api\/|peer\.ts)|bindings\/|cli\/(main|program)\.ts)|['`/](dist|web)\//
+  /\bsrc\/(entry\/|store\/(api\/|(peer\/)?peer\.ts)|(bindings|app|integrations)\/|cli\/(main|program)\.ts)|['`/](dist|web)\//
 
 /** These judge the release's own manual and repository, or lines of its own sources. */
 const aboutItself = /^test\/(package|simulated\/planted-bugs)\//

@@ -1,4 +1,5 @@
 /** Rows that a server has rendered, beside a device's own copy. Each story lists every screen. */
+import { hooksOf } from '../../../src/store/extension/hooks.ts'
 import { createRequire } from 'node:module'
 import { act, createElement, type ReactNode } from 'react'
 import { hydrateRoot } from 'react-dom/client'
@@ -18,7 +19,6 @@ import {
 import { PeerClock } from '../../../src/simulation/cluster/peer-clock.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
 import type { LiveEntries } from '../../../src/store/api/collections.ts'
-import { usersOfPeers } from '../../../src/store/api/first-value.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { Live } from '../../../src/store/support/live.ts'
 import { ada, ben } from '../../setup/cast.ts'
@@ -279,7 +279,7 @@ describe('a live value with rendered rows', () => {
     const { render, tasks, peer } = await scene()
     const initial = await render()
     const lists = [tasks.in('x').live({ initial }), tasks.live({ initial, from: 'b' })]
-    usersOfPeers.set(peer, 'ben')
+    hooksOf(peer).user = 'ben'
     for (const list of [...lists, tasks.live({ initial })])
       expect(list.snapshot().entries).toEqual([])
     expect(() => tasks.live({ initial: [] as never })).toThrow(/result of renderedEntries/)
@@ -403,7 +403,7 @@ describe('edits before the page has a peer', () => {
     const list = liveRendered(await render(), tasksOf)
     const screens = screensOf(list, textOf)
     const deleting = list.delete('a')
-    usersOfPeers.set(peer, 'ben')
+    hooksOf(peer).user = 'ben'
     list.follow(peer)
     expect(screens).toEqual(['a b c', 'b c', ''])
     await expect(deleting).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })

@@ -96,8 +96,8 @@ export const dayBugs: readonly PlantedBug[] = [
     name: 'tombstone-has-no-reserve',
     breaks: 'a full server refuses the delete of a small value',
     file: 'store/engine/disk/reserve-use.ts',
-    find: 'if (has(tombstone)) return shares.delete',
-    replace: 'if (has(tombstone)) return 0',
+    find: 'let share = isDelete ? shares.delete : 0',
+    replace: 'let share = 0',
     day: true,
     check: 'LOCKED-OUT'
   },
@@ -106,7 +106,7 @@ export const dayBugs: readonly PlantedBug[] = [
     breaks: 'a peer says "on the server" while an action waits in its outbox',
     file: 'store/sync/outbox/sync-state.ts',
     find: 'return entries.at[stage].entries.values()',
-    replace: 'return [...entries.at[stage].entries.values()].filter(each => !each.isOfInbox)',
+    replace: 'return [...entries.at[stage].entries.values()].filter(each => !each.isDependent)',
     day: true,
     check: 'LEFT-UNDONE'
   }

@@ -1,4 +1,5 @@
 /** `dynamesh restore` without a file: checks, unpacks or merges a moment of the continuous backup. */
+import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { fillFolder } from '../../../platforms/nodejs/app-folder/filling.ts'
 import { appNames, readLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
@@ -32,7 +33,7 @@ export async function restoreMoment(
   await check(await openMoment(invocation, terminal), terminal)
   const opened = await openMoment(invocation, terminal)
   const { cluster, moment } = opened.found
-  await server.import(moment.asBackup(cluster, moment.blocksToRestore()), stale)
+  await server.import(moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy)), stale)
   await report('restored', opened, invocation, terminal)
   if (!invocation.switch('json'))
     terminal.note(

@@ -2,6 +2,8 @@
  * Compares a backup with what the cluster has now, and makes the writes that lead back. Each has the
  * context of this comparison, so what a user writes after it is not replaced unseen.
  */
+import { restoredKey } from '../../../store/support/restore-mark.ts'
+import { reservedKeys, reservedNameOf } from '../../../app/keys/reserved-keys.ts'
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentOf, logOf } from '../../../dynamo/core/document-log.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -101,7 +103,8 @@ export async function planUndo(planning: Planning): Promise<Plan> {
 
 /** An old row would give a removed member her place again, and `renew` needs each note of a device. */
 function mustBeAppData(key: Uint8Array): void {
-  if (isKeyOfRights(key) || /^@(devices:|restored$)/.test(toMapKey(partsOf(key)?.[0] ?? key)))
+  const name = reservedNameOf(key) ?? ''
+  if (isKeyOfRights(key) || name.startsWith(reservedKeys.devices) || name === restoredKey)
     throw usageError(
       "An undo does not change members, invitations, tickets or erased users. Use the app's calls for that, or --team for a team that was deleted. Nothing was changed."
     )

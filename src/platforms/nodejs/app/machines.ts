@@ -3,6 +3,7 @@
  * own port, which opens only after this start. So a machine that answers has the data, and two empty
  * machines can never meet and found an empty cluster.
  */
+import { reservedKeys } from '../../../app/keys/reserved-keys.ts'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -110,7 +111,9 @@ async function isBlank(peer: Peer): Promise<boolean> {
 
 /** The other keys with an `@` are the library's own, which it also writes in an empty app. */
 const isOfUsers = (key: string): boolean =>
-  !key.startsWith('@') || key.startsWith(accountsPrefix) || key.startsWith('@team:')
+  !key.startsWith('@') ||
+  key.startsWith(accountsPrefix) ||
+  key.startsWith(`${reservedKeys.membersOfTeam}:`)
 
 async function answeringPeers({ machines }: MachineSettings): Promise<readonly string[]> {
   const signal = AbortSignal.timeout(waitsMs.answer)

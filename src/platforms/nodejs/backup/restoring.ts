@@ -1,4 +1,5 @@
 /** Brings a moment of the streams into the folder of an app, or into a new server. */
+import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { createReadStream, existsSync } from 'node:fs'
 import { link, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -64,7 +65,7 @@ export class Found {
   async unpack(draft: string): Promise<void> {
     const { moment, cluster } = this
     const whole = { mode: 0o600, flush: true }
-    const store = moment.asBackup(cluster, moment.blocksToRestore())
+    const store = moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy))
     await writeFile(join(draft, appNames.restored), store, whole)
     await writeFile(
       join(draft, appNames.origin),

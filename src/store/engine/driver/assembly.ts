@@ -2,6 +2,7 @@
  * Makes the protocol's state, the network and the seal of a run from the options and from what the
  * storage holds.
  */
+import type { ReplicaPolicy } from '../../extension/policy.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
@@ -35,17 +36,12 @@ interface PeerCode {
   readonly platform: Platform
   readonly Role: new (options: RingPeerOptions) => RingPeer
   /** A client has no keys in a replica, and mints no dots. */
-  readonly isKeyOfRights?: (key: Uint8Array) => boolean
+  readonly policy?: ReplicaPolicy
   readonly mintingIdOf?: typeof Minting.mintingIdOf
 }
 
 export function createRingPeer(
-  {
-    platform,
-    Role,
-    isKeyOfRights = () => false,
-    mintingIdOf = (_row, _last, _wallMs, fresh) => fresh
-  }: PeerCode,
+  { platform, Role, policy, mintingIdOf = (_row, _last, _wallMs, fresh) => fresh }: PeerCode,
   options: CheckedPeerOptions,
   configuration: ClusterConfiguration,
   state: StorageState,
@@ -82,9 +78,9 @@ export function createRingPeer(
     entryPeers: entryPeersOf(options.join),
     meetsAtRelays: meetsAtRelays(options),
     keysMax,
-    isSpareKey: isKeyOfRights,
-    writeCheck: options.writeCheck,
-    userLimit: options.userLimit,
+    isSpareKey: key => policy?.isSpareKey(key) === true,
+    writeCheck: options.hooks,
+    userLimit: options.hooks,
     // With full replication every write goes to every member, so none is dialled only on demand.
     neighboursMax: isFullyReplicated(options)
       ? membersMax

@@ -19,7 +19,12 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { none } from '../../../dynamo/core/containers/short-list.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'
-import type { ScanRange, Storage, StorageRow } from '../../../dynamo/ports/storage.ts'
+import type {
+  ScanRange,
+  Storage,
+  StorageRow,
+  StorageOperation
+} from '../../../dynamo/ports/storage.ts'
 import type {
   CallOutcome,
   Drop,
@@ -32,7 +37,6 @@ import type { Instant } from '../../../dynamo/protocol/machine/io.ts'
 import { readMessage, writeMessage } from '../../../dynamo/protocol/wire/messages.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
-import type { withReserve } from '../disk/reserve-use.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
 import { reasonOf } from '../../support/text.ts'
 
@@ -45,7 +49,7 @@ export interface DriverParts {
   /** Answers a caller. */
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
-  readonly withReserve: typeof withReserve
+  readonly withReserve: (batch: readonly StorageOperation[]) => readonly StorageOperation[]
   /** Resolves when the replica may drop the copy. */
   keep(drop: Drop): Promise<void>
   /** Reports an internal error. Must not throw. */

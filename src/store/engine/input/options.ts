@@ -2,6 +2,7 @@
  * The options of a peer and of its requests: read once, checked once, all problems reported
  * together.
  */
+import { newHooks, type PeerHooks } from '../../extension/hooks.ts'
 import { isStep } from '../../extension/write-step.ts'
 import { type RequestId, isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -20,8 +21,6 @@ import {
   weightMax
 } from '../../../dynamo/core/limits.ts'
 import { bareToken, withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
-import type { UserLimit } from '../../../dynamo/core/members/user-limit.ts'
-import type { WriteCheck } from '../../../dynamo/core/write-check.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { currentAuthor, type Author } from '../../extension/write-author.ts'
@@ -70,10 +69,8 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   readonly tombstoneGraceMs: number
   readonly logger: Logger
-  /** It is here so that it lasts through all runs of the peer (`app/runtime/write-check.ts`). */
-  readonly writeCheck: WriteCheck
-  /** Likewise (`app/session/user-connections.ts`). */
-  readonly userLimit: UserLimit
+  /** They are here so that they last through all runs of the peer. */
+  readonly hooks: PeerHooks
   /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
   readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
 }
@@ -185,8 +182,7 @@ export function checkPeerOptions(
       Number.MAX_SAFE_INTEGER
     ),
     logger: loggerOption(reader),
-    writeCheck: { judge: undefined },
-    userLimit: {},
+    hooks: newHooks(),
     written: {
       secrets: [reader.get('secret') ?? []].flat() as string[],
       zone: reader.get('zone') as string | undefined

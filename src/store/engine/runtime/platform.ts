@@ -2,6 +2,7 @@
  * A peer's dependencies on its platform. The entry points build them from the adapters; the
  * simulator and tests build their own.
  */
+import type { OutboxPolicy } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId, RequestId } from '../../../dynamo/core/identifiers.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -132,6 +133,8 @@ export interface Platform {
   readonly offeredBytes?: () => Promise<number | undefined>
   /** Makes the part that serves operators. A page does without it. */
   readonly inspector?: (member: MemberPeer) => MemberPeer['inspector']
+  /** @default no write depends on others */
+  readonly outboxPolicy?: OutboxPolicy
   /** @default none */
   readonly otherTabs?: OtherTabs | undefined
   /** @default none */

@@ -2,6 +2,7 @@
  * The link to a peer that runs in this thread. A call is a call of the service's function: nothing
  * is copied, queued or repeated.
  */
+import { engineView } from '../../engine/cluster/engine-view.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Ring } from '../../../dynamo/core/ring/ring.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -28,9 +29,6 @@ import { groupOf } from './group.ts'
 
 const links = new WeakMap<Peer, DirectLink>()
 
-/** `undefined` for a peer that tabs share. */
-export const linkOf = (peer: Peer): Link | undefined => links.get(peer)
-
 /** The current run of a peer of this thread, for operators' tools. */
 export function runOf(peer: Peer): Run {
   const link = links.get(peer)
@@ -41,9 +39,6 @@ export function runOf(peer: Peer): Run {
     )
   return link.run
 }
-
-/** False for a peer for which `runOf` throws. */
-export const isDirect = (peer: Peer): boolean => links.has(peer)
 
 export class DirectLink implements Link {
   readonly clock: Clock
@@ -89,6 +84,7 @@ export class DirectLink implements Link {
 
   attach(peer: Peer): void {
     links.set(peer, this)
+    this.options.hooks.engine = engineView(() => this.run)
     this.events.target = peer
   }
 

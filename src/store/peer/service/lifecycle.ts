@@ -260,7 +260,7 @@ export class Lifecycle {
 
   #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
     outbox.onNews = this.sync.news
-    outbox.actions.tabs = this.tabsWithParts
+    outbox.dependents.tabs = this.tabsWithParts
     this.sync.news()
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)

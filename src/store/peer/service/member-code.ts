@@ -2,6 +2,7 @@
  * The code that a client never runs. A page fetches it as a script of its own, so the other files
  * of the store import only its type.
  */
+import type { ReplicaPolicy } from '../../extension/policy.ts'
 import { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
 import { evict } from '../../engine/cluster/eviction.ts'
 import { expireTickets, revoke } from '../../engine/cluster/revoking.ts'
@@ -12,20 +13,18 @@ import { helloSeal } from '../../engine/driver/hello-seal.ts'
 import { derivedRowsOf } from '../../engine/disk/derived-rows.ts'
 import { ReplicaUpkeep } from './replica-upkeep.ts'
 import { withReserve } from '../../engine/disk/reserve-use.ts'
-import { isKeyOfRights } from '../../../app/keys/rights-keys.ts'
 import { mintingIdOf } from '../../../dynamo/protocol/membership/left-minting-id.ts'
 import { replicaBackup } from '../../sync/device/replica-backup.ts'
 import { storedCopies } from '../../engine/cluster/stored-copies.ts'
 import { chunksFrom } from './backup-chunks.ts'
 
-export const memberCode = {
+const code = {
   MemberPeer,
   memberRole,
   chunksFrom,
   storedCopies,
   replicaBackup,
   mintingIdOf,
-  isKeyOfRights,
   withReserve,
   ReplicaUpkeep,
   derivedRowsOf,
@@ -36,7 +35,9 @@ export const memberCode = {
   revoke
 } as const
 
-export type MemberCode = typeof memberCode
+export type MemberCode = typeof code & { readonly policy: ReplicaPolicy }
+
+export const memberCodeWith = (policy: ReplicaPolicy): MemberCode => ({ ...code, policy })
 
 /** What a peer is started on. */
 export interface PeerPlatform extends Platform {

@@ -205,6 +205,7 @@ export function serviceOf(peer: Lifecycle) {
       return memberCode.importBackup(
         run,
         peer.requests,
+        memberCode.policy,
         memberCode.chunksFrom(peer, caller.signal, caller.back),
         {
           stale,

@@ -222,7 +222,7 @@ interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
 }
 
 /** What stands in for a member's code. A client has no copies, and its cluster has no secret. */
-const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal, withReserve: withShare }
+const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal }
 
 async function startOn(
   platform: PeerPlatform,
@@ -316,7 +316,7 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
-    withReserve: role.withReserve,
+    withReserve: batch => memberCode?.withReserve(batch, memberCode.policy) ?? withShare(batch),
     keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
     threw,
     broke: error => {

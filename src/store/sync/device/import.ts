@@ -18,18 +18,21 @@ import {
   unburied
 } from '../../engine/driver/backed-up-state.ts'
 import { delivered, mergeAll } from '../../engine/driver/foreign-copies.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
+import type { ImportEnvironment, ReplicaPolicy } from '../../extension/policy.ts'
+import { utf8 } from '../../support/text.ts'
 import type { Requests } from '../requests/requests.ts'
-import { RestorePause } from '../../../app/policy/restore-pause.ts'
 
 export async function importBackup(
   parts: MemberRun,
   requests: Requests,
+  policy: ReplicaPolicy,
   source: BackupSource,
   { stale, signal }: ImportOptions
 ): Promise<ImportResult> {
   let [copies, skipped] = [0, 0]
   let hasBegun = false
-  const pause = new RestorePause(parts, requests)
+  const filter = policy.beginImport<BackupEntry>(environmentOf(parts, requests))
   let isOld: boolean | undefined
   const tell = (total: number): void =>
     parts.events.emit('backup:progress', {
@@ -48,16 +51,14 @@ export async function importBackup(
       const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
-      await merge(await pause.before(taken))
+      await merge(await filter.before(taken))
       tell(Math.max(head.copies, copies + skipped + 1))
       await delivered(parts, transferHintsMax, signal)
     }
   } catch (error) {
     if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
-    const paused = pause.isSet
-      ? ' Actions wait until then, or until `dynamesh actions resume`.'
-      : ''
-    const message = `${error.message} A part of the backup may have been merged; importing it again is safe.${paused}`
+    const advice = filter.advice === undefined ? '' : ` ${filter.advice}`
+    const message = `${error.message} A part of the backup may have been merged; importing it again is safe.${advice}`
     throw new StoreError(error.code, message, {
       outcome: 'indeterminate',
       details: error.details,
@@ -65,15 +66,34 @@ export async function importBackup(
     })
   }
   await delivered(parts, 0, signal)
-  const inboxes = pause.takeInboxes()
-  if (inboxes.length > 0) {
-    await merge(inboxes)
+  const deferred = filter.takeDeferred()
+  if (deferred.length > 0) {
+    await merge(deferred)
     await delivered(parts, 0, signal)
   }
   await gravesDelivered(parts, signal)
-  await pause.end()
+  await filter.end()
   tell(copies + skipped)
   return { copies, skipped }
+}
+
+function environmentOf({ clock, protocol, options }: Run, requests: Requests): ImportEnvironment {
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    wallMs: () => clock.wallMs() - protocol.clockLeadMs,
+    read: async name => {
+      const key = utf8(name)
+      const { texts, context } = await requests.get(
+        key,
+        checkRequestOptions(options, 'get', undefined)
+      )
+      return {
+        texts,
+        replace: (text, expiresAt) =>
+          requests.put(key, context, utf8(text), checkRequestOptions(options, 'put', { expiresAt }))
+      }
+    }
+  }
 }
 
 /** The same margin as for a peer that was away; see `absence.ts`. */

@@ -1,17 +1,17 @@
 /** The parts that one tab has added, and that tab's answers to the running peer. */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { awaited, type Foundings } from '../../../app/policy/awaited.ts'
+import type { Dependency, Milestones } from '../../extension/policy.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 
-/** A sign-out asks the first four. The last is answered when the work of that kind is through. */
+/** A sign-out asks the first four. The last is answered when that work is through. */
 export type PartsQuestion =
   | 'verify'
   | 'count'
   | 'erase'
   | 'erase by force'
-  | { readonly sent: string }
+  | { readonly sent: Dependency }
 
 /** The work of one part, in a form that can cross to another tab. */
 export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'> {
@@ -61,12 +61,11 @@ export class TabParts {
   }
 
   /** After a reload, an app may open its files late, and the answer waits for that. */
-  async #sent(kind: string): Promise<void> {
+  async #sent({ kind, isPerTab, milestone }: Dependency): Promise<void> {
     const signal = this.#offering?.signal ?? AbortSignal.abort()
-    if (kind.startsWith(awaited.founding))
-      return this.#founded(kind.slice(awaited.founding.length), signal)
-    if (kind.startsWith(awaited.inTab)) {
-      const own = this.#parts.filter(part => awaited.inTab + part.kind === kind)
+    if (milestone !== undefined) return this.#milestonesOf(kind).reached(milestone, signal)
+    if (isPerTab === true) {
+      const own = this.#parts.filter(part => part.kind === kind)
       const busy = own.filter(({ name, work }) => name === undefined && work.snapshot().unsent > 0)
       return void (await Promise.allSettled(busy.map(async each => each.sent?.(signal))))
     }
@@ -81,10 +80,12 @@ export class TabParts {
       throw new StoreError('ERR_ABORTED', `This tab cannot tell whether each ${kind} is sent.`)
   }
 
-  async #founded(id: string, signal: AbortSignal): Promise<void> {
-    const actions = this.#parts.find((part): part is DevicePart & Foundings => 'founded' in part)
-    if (actions === undefined) throw new StoreError('ERR_ABORTED', 'This tab has no actions.')
-    await actions.founded(id, signal)
+  #milestonesOf(kind: string): Milestones {
+    const found = this.#parts.find(
+      (part): part is DevicePart & Milestones => part.kind === kind && 'reached' in part
+    )
+    if (found === undefined) throw new StoreError('ERR_ABORTED', `This tab has no ${kind}s.`)
+    return found
   }
 
   readonly #answer: AskParts = async question => {

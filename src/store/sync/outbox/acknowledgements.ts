@@ -105,7 +105,7 @@ export class Acknowledgements {
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
-    if (entry.isOfInbox && this.#steps.isDevice) this.#steps.keptActions.keep(entry)
+    if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
     noteArrival(this.#parts, receipt)

@@ -18,7 +18,7 @@ export class Coalescing {
 
   /** The entries whose place the new entry of this write takes. */
   replacedBy(entry: OutboxEntry, write: Write): readonly OutboxEntry[] {
-    const { entries, actions } = this.#steps
+    const { entries, dependents } = this.#steps
     const seen = entries.of(entry.name).filter(other => entry.hasSeen(other))
     for (const other of seen)
       if (!other.endsStep && this.#isStep(entry, write, other)) this.#endStep(other)
@@ -28,12 +28,12 @@ export class Coalescing {
       .filter(
         other => other.stage === 'waiting' && other.isReplaceable && !other.mayBeStoredElsewhere
       )
-      .filter(other => !entry.isOfInbox || actions.mayReplace(other, entry))
+      .filter(other => !entry.isDependent || dependents.mayReplace(other, entry))
   }
 
   /** True if the servers must judge `earlier` first, as the page did. */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
-    if (this.#parts.tickets?.isChecked !== true || entry.isOfInbox) return false
+    if (this.#parts.tickets?.isChecked !== true || entry.isDependent) return false
     // As one write, a delete and an add would be an edit, which the role may lack.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
     // The changes of two schema versions may have different units, and are rebased one by one.

@@ -80,7 +80,7 @@ export class DeliveredWrites {
     if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
     // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
     // from her.
-    const isChecked = this.#parts.tickets?.isChecked === true && !entry.isOfInbox
+    const isChecked = this.#parts.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
     if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return

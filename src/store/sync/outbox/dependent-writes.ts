@@ -1,12 +1,12 @@
 /**
- * Keeps an action behind the work before it. Offline, Ada adds the photo of a receipt, saves a
- * report, and sends "submit". That is one write of her inbox, and it stays in the outbox until the
- * photo and the report are on the server. So every sync state counts it as unsent, and once it is
- * sent, nothing is left for her device to do. Nothing waits for an action, so no circle can form.
+ * Keeps a dependent write behind the work before it. Offline, Ada adds the photo of a receipt, saves
+ * a report, and presses "submit". That last write stays in the outbox until the photo and the report
+ * are on the server. So every sync state counts it as unsent, and once it is sent, nothing is left
+ * for her device to do. No other write waits for a dependent one, so no cycle can form.
+ *
+ * The policy says which writes are dependent, and on what (`store/extension/policy.ts`).
  */
-import { removesOnlyOthers } from '../../../app/keys/removal-keys.ts'
-import { awaited } from '../../../app/policy/awaited.ts'
-import { textOf } from '../../support/text.ts'
+import type { Dependency } from '../../extension/policy.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { within } from '../../engine/runtime/wait.ts'
 import type { Entries } from './entries.ts'
@@ -18,14 +18,9 @@ import { checkOfSent, isUnsent, unsentOf } from './unsent-entries.ts'
 const askAgainMs = 250
 /** A tab that has not answered by then is frozen, or has gone with its work. */
 const silentTabMs = 1000
-/**
- * How long a connected device waits for a new team. The founding may never be answered: after a
- * refusal, it shares one write with the action that waits for it.
- */
-const foundingMsMax = 30_000
 
-/** Resolves when a tab has sent the work of its parts of this kind (`device/tab-parts.ts`). */
-type AskParts = (question: 'count' | { readonly sent: string }) => Promise<unknown>
+/** Resolves when a tab has done the work of this dependency (`device/tab-parts.ts`). */
+type AskParts = (question: 'count' | { readonly sent: Dependency }) => Promise<unknown>
 
 /** The scopes (`sync-scopes.ts`) of the writes that were unsent when the entry `upTo` was made. */
 interface EarlierScopes {
@@ -33,31 +28,31 @@ interface EarlierScopes {
   upTo: number
 }
 
-export class WaitingActions {
+export class DependentWrites {
   /**
-   * For each unsent write of an inbox that waits for no part. Ada's page may show the state of her
+   * For each unsent dependent write that waits for no part. Ada's page may show the state of her
    * reports alone, and she closes it at "on the server". So that state counts "submit" too.
    */
   readonly earlierScopes = new Map<OutboxEntry, EarlierScopes>()
   /** The tabs that have parts, such as files. */
   tabs: ReadonlySet<AskParts> = new Set()
-  /** True while the device gives restored servers the writes that its actions may need. */
+  /** True while the device gives restored servers the writes that dependent ones may need. */
   isPaused = false
-  readonly #parts: Pick<Run, 'clock' | 'connectivity'>
+  readonly #parts: Pick<Run, 'clock' | 'connectivity' | 'platform'>
   readonly #entries: Entries
   readonly #send: (name: string) => void
   /** The writes whose earlier work is through. */
   readonly #free = new WeakSet<OutboxEntry>()
-  /** The inboxes that wait, each with the function that makes it look again. */
+  /** The keys that wait, each with the function that makes it look again. */
   readonly #waits = new Map<string, () => void>()
-  /** The kinds that each tab has yet to answer for. It gets no second question meanwhile. */
+  /** The dependencies that each tab has yet to answer for. It gets no second question meanwhile. */
   readonly #asked = new WeakMap<AskParts, Set<string>>()
   /** The last write for which the servers had no room. */
   #unfit: OutboxEntry | undefined
   #isStopped = false
 
   constructor(
-    parts: Pick<Run, 'clock' | 'connectivity'>,
+    parts: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
     entries: Entries,
     send: (name: string) => void
   ) {
@@ -66,13 +61,13 @@ export class WaitingActions {
     this.#send = send
   }
 
-  /** True if this write of an inbox must not be sent yet. Its key is woken when it may. */
+  /** True if this dependent write must not be sent yet. Its key is woken when it may. */
   holdsBack(entry: OutboxEntry): boolean {
     this.#noteScopes(entry)
     if (this.isPaused) return true
     if (this.#isFree(entry) || this.#mayOvertake(entry)) return false
     if (this.#waits.has(entry.name)) return true
-    if (kindsAwaitedBy(entry).length === 0 && this.#earlierWrites()()) {
+    if (this.#dependenciesOf(entry).length === 0 && this.#earlierWrites()()) {
       this.#free.add(entry)
       return false
     }
@@ -81,32 +76,31 @@ export class WaitingActions {
   }
 
   /**
-   * A like must not wait for the video of the action behind it. And online, an inbox whose first
+   * A like must not wait for the video of the write behind it. And online, a key whose first
    * write were replaced again and again might never have one that is free.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
     if (isFirst && this.#parts.connectivity.isReaching) return false
-    const kinds = kindsAwaitedBy(earlier)
-    return kindsAwaitedBy(later).every(kind => kinds.includes(kind))
+    return this.#dependsOnlyOn(later, this.#dependenciesOf(earlier))
   }
 
-  /** True if this is a write of an inbox that waits for a part of the app's own (`sent.ts`). */
-  awaitsOwnPart(entry: OutboxEntry): boolean {
-    const isOwn = (kind: string): boolean => kind !== 'file' && !kind.startsWith(awaited.founding)
-    return entry.isOfInbox && !this.#isFree(entry) && kindsAwaitedBy(entry).some(isOwn)
+  /** True if the write waits for a part that may be the caller of `peer.sent()` (`sent.ts`). */
+  mayAwaitCaller(entry: OutboxEntry): boolean {
+    if (!entry.isDependent || this.#isFree(entry)) return false
+    return this.#dependenciesOf(entry).some(({ mayAwaitWrites }) => mayAwaitWrites === true)
   }
 
   /** An entry has moved to another stage, or has left the outbox. */
   moved(entry: OutboxEntry): void {
-    if (entry.isOfInbox) this.#passOnScopes(entry)
+    if (entry.isDependent) this.#passOnScopes(entry)
     // After a new login, the work that was refused with it goes first again.
     if (entry.stage === 'refused') this.#free.delete(entry)
     if (this.#waits.size > 0) this.#lookAgain()
   }
 
   metFullServer(entry: OutboxEntry): void {
-    if (entry.isOfInbox) return
+    if (entry.isDependent) return
     this.#unfit = entry
     for (const name of this.#waits.keys()) this.#send(name)
   }
@@ -118,9 +112,9 @@ export class WaitingActions {
 
   #noteScopes(entry: OutboxEntry): void {
     const scopes = this.earlierScopes.get(entry) ?? { names: new Set<string>(), upTo: 0 }
-    if (scopes.upTo === entry.number || kindsAwaitedBy(entry).length > 0) return
-    for (const { key, number, isOfInbox } of unsentOf(this.#entries))
-      if (number > scopes.upTo && !isOfInbox)
+    if (scopes.upTo === entry.number || this.#dependenciesOf(entry).length > 0) return
+    for (const { key, number, isDependent } of unsentOf(this.#entries))
+      if (number > scopes.upTo && !isDependent)
         for (const name of scopesOf({ key })) scopes.names.add(name)
     scopes.upTo = entry.number
     this.earlierScopes.set(entry, scopes)
@@ -144,9 +138,17 @@ export class WaitingActions {
   }
 
   /** Ada's edit waits for space, and her removal of the member who fills the server must not. */
-  #mayOvertake({ key, value }: OutboxEntry): boolean {
+  #mayOvertake(entry: OutboxEntry): boolean {
     const isFull = this.#unfit !== undefined && isUnsent(this.#entries, this.#unfit)
-    return isFull && removesOnlyOthers(key, value)
+    return isFull && this.#parts.platform.outboxPolicy?.mayOvertake(entry) === true
+  }
+
+  #dependenciesOf(entry: OutboxEntry): readonly Dependency[] {
+    return this.#parts.platform.outboxPolicy?.dependenciesOf(entry) ?? []
+  }
+
+  #dependsOnlyOn(entry: OutboxEntry, dependencies: readonly Dependency[]): boolean {
+    return this.#dependenciesOf(entry).every(({ id }) => dependencies.some(each => each.id === id))
   }
 
   #waitingOf(name: string): readonly OutboxEntry[] {
@@ -154,7 +156,7 @@ export class WaitingActions {
   }
 
   #earlierWrites(): () => boolean {
-    return checkOfSent(this.#entries, ({ isOfInbox }) => !isOfInbox)
+    return checkOfSent(this.#entries, ({ isDependent }) => !isDependent)
   }
 
   async #freeInTurn(name: string): Promise<void> {
@@ -162,42 +164,42 @@ export class WaitingActions {
     while (!this.#isStopped) {
       const waiting = this.#waitingOf(name).filter(entry => !this.#isFree(entry))
       if (waiting[0] === undefined) break
-      const kinds = kindsAwaitedBy(waiting[0])
-      for (const kind of kinds)
-        await (kind.startsWith(awaited.inTab)
-          ? this.#tabsSent(name, kind)
-          : this.#partSent(name, kind))
+      const dependencies = this.#dependenciesOf(waiting[0])
+      for (const dependency of dependencies)
+        await (dependency.isPerTab === true
+          ? this.#tabsSent(name, dependency)
+          : this.#partSent(name, dependency))
       const areSent = this.#earlierWrites()
       while (!areSent() && !this.#isStopped)
         await new Promise<void>(look => this.#waits.set(name, look))
       if (this.#isStopped) break
       for (const entry of waiting)
-        if (kindsAwaitedBy(entry).every(kind => kinds.includes(kind))) this.#free.add(entry)
+        if (this.#dependsOnlyOn(entry, dependencies)) this.#free.add(entry)
       this.#send(name)
     }
     this.#waits.delete(name)
   }
 
   /** All tabs share the work of a part, so the first answer counts, and a frozen tab does no harm. */
-  async #partSent(name: string, kind: string): Promise<void> {
+  async #partSent(name: string, dependency: Dependency): Promise<void> {
     const { clock, connectivity } = this.#parts
     const answer = { isSent: false }
-    const waitMsMax = kind.startsWith(awaited.founding) ? foundingMsMax : Infinity
+    const { id, waitMsMax = Infinity } = dependency
     let sinceMs = clock.monotonicMs()
     while (!answer.isSent && !this.#isStopped) {
       if (!connectivity.isReaching) sinceMs = clock.monotonicMs()
       if (clock.monotonicMs() - sinceMs >= waitMsMax) return
       for (const ask of this.tabs) {
         const asked = this.#asked.get(ask) ?? new Set<string>()
-        if (asked.has(kind)) continue
-        this.#asked.set(ask, asked.add(kind))
-        ask({ sent: kind }).then(
+        if (asked.has(id)) continue
+        this.#asked.set(ask, asked.add(id))
+        ask({ sent: dependency }).then(
           () => {
-            asked.delete(kind)
+            asked.delete(id)
             answer.isSent = true
             this.#lookAgain()
           },
-          () => asked.delete(kind)
+          () => asked.delete(id)
         )
       }
       await within(clock, askAgainMs, look => this.#waits.set(name, look))
@@ -205,14 +207,14 @@ export class WaitingActions {
   }
 
   /** Any one tab may have this work, and it ends with that tab. So each that runs must answer. */
-  async #tabsSent(name: string, kind: string): Promise<void> {
+  async #tabsSent(name: string, dependency: Dependency): Promise<void> {
     const { clock } = this.#parts
     const [asked, busy] = [new Set<AskParts>(), new Set<AskParts>()]
     const askTab = async (ask: AskParts): Promise<void> => {
       asked.add(ask)
       await ask('count')
       busy.add(ask)
-      await ask({ sent: kind }).finally(() => busy.delete(ask))
+      await ask({ sent: dependency }).finally(() => busy.delete(ask))
       this.#lookAgain()
     }
     const untilMs = clock.monotonicMs() + silentTabMs
@@ -221,19 +223,5 @@ export class WaitingActions {
       await within(clock, askAgainMs, look => this.#waits.set(name, look))
       if (clock.monotonicMs() >= untilMs && ![...busy].some(ask => this.tabs.has(ask))) return
     }
-  }
-}
-
-/** The kinds of parts that the actions of an inbox name in `waitsFor` (`app/actions/stored.ts`). */
-function kindsAwaitedBy({ value }: OutboxEntry): readonly string[] {
-  const text = (value && textOf(value)) ?? ''
-  if (!text.includes('"waitsFor"')) return []
-  try {
-    const actions = JSON.parse(text) as readonly { readonly waitsFor?: unknown }[]
-    const kinds = actions.flatMap(({ waitsFor }) => waitsFor)
-    return [...new Set(kinds.filter(kind => typeof kind === 'string'))]
-  } catch {
-    // A changed page has written something else, which no back end takes for an action.
-    return []
   }
 }

@@ -25,6 +25,10 @@ export class EntryMaker {
     this.#lastNumber = Math.max(this.#lastNumber, entry.number)
   }
 
+  isDependent(name: string): boolean {
+    return this.#parts.platform.outboxPolicy?.isDependent(name) === true
+  }
+
   /**
    * Makes a new entry, which is not in the outbox yet. Its writer may have seen writes of this
    * outbox that have no real dot. The entry names those by their request ids (`provisional.ts`).
@@ -37,6 +41,7 @@ export class EntryMaker {
     }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
   ): OutboxEntry {
     const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
+    entry.isDependent = this.isDependent(entry.name)
     entry.seen = withoutProvisional(write.seen)
     entry.change = ownChangeOf(this.#parts.protocol.peerId, write)
     const [others, { context }] = [this.#entries.of(entry.name), write.seen]

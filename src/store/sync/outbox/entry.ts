@@ -24,7 +24,6 @@ import {
 } from '../../../dynamo/core/versions/lost-dots.ts'
 import { deltaOf, afterPut } from '../../../dynamo/core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../../dynamo/core/versions/series.ts'
-import { isInboxKey } from '../../support/inbox-key.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
@@ -81,6 +80,8 @@ export class OutboxEntry implements Write {
   /** Of the calls of tabs that it stands for. They are stored with its row. */
   marks = noMarks
 
+  /** True if it waits for all work before it (`dependent-writes.ts`). */
+  isDependent = false
   /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
   place = 0
   /**
@@ -146,11 +147,6 @@ export class OutboxEntry implements Write {
     const { state } = this
     if (state.stage === 'refused') return state.before.echo
     return state.stage === 'waiting' ? state.echo : undefined
-  }
-
-  /** True if it has a device's actions (`waiting-actions.ts`). */
-  get isOfInbox(): boolean {
-    return isInboxKey(this.name)
   }
 
   /** Bytes of its key and value. */

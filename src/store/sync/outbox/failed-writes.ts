@@ -46,7 +46,7 @@ export class FailedWrites {
         'the owners cannot take a write at the moment; it is tried again',
         { status: outcome.status }
       )
-    if (outcome?.status === 'full') this.#steps.actions.metFullServer(entry)
+    if (outcome?.status === 'full') this.#steps.dependents.metFullServer(entry)
     for (const each of this.#entries.of(entry.name)) this.#steps.callers.attemptFailed(each)
   }
 

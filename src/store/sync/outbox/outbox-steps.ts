@@ -1,4 +1,5 @@
 /** What the outbox shares with the files that handle one step of a write each. */
+import type { Journal } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
@@ -7,11 +8,10 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { EntryMaker } from './entry-maker.ts'
 import type { Invariants } from './invariants.ts'
-import type { KeptActions } from '../../../app/policy/kept-actions.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
 import type { TakenCalls } from './taken-calls.ts'
-import type { WaitingActions } from './dependent-writes.ts'
+import type { DependentWrites } from './dependent-writes.ts'
 
 export interface OutboxSteps {
   /** See `Outbox.isDevice`. */
@@ -21,8 +21,8 @@ export interface OutboxSteps {
   readonly rows: OutboxRows
   readonly callers: Callers
   readonly sender: Sender
-  readonly actions: WaitingActions
-  readonly keptActions: KeptActions
+  readonly dependents: DependentWrites
+  readonly journal: Journal | undefined
   /** True while a restore is being checked that may have taken this delivered write. */
   mayBeLost(entry: OutboxEntry): boolean
   readonly taken: TakenCalls

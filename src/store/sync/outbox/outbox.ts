@@ -7,6 +7,7 @@
  * hide them. This file lets a write in, and keeps its row and the local view in step with it.
  * `README.md` in this folder follows one edit all the way, and names the files of the other steps.
  */
+import { openJournal } from './journal.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import { outboxBytesMax, outboxWritesMax, siblingsMax } from '../../../dynamo/core/limits.ts'
@@ -14,7 +15,6 @@ import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { isInboxKey } from '../../support/inbox-key.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { Answer, KnownKey } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
@@ -32,7 +32,6 @@ import { EntryMaker } from './entry-maker.ts'
 import { Waiting } from './entry-state.ts'
 import { FailedWrites } from './failed-writes.ts'
 import { Invariants } from './invariants.ts'
-import { KeptActions } from '../../../app/policy/kept-actions.ts'
 import { OfflineKeys } from './offline-keys.ts'
 import { OutboxRows } from './outbox-rows.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
@@ -45,7 +44,7 @@ import { forgetOldest, isKeptForRestore, mayHaveBeenReaped } from './retention.t
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
-import { WaitingActions } from './dependent-writes.ts'
+import { DependentWrites } from './dependent-writes.ts'
 
 /** What the outbox tells the local view. */
 export interface OutboxView {
@@ -84,7 +83,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly rebasing: Rebasing
   readonly restores: RestoreCheck
   readonly taken: TakenCalls
-  readonly actions: WaitingActions
+  readonly dependents: DependentWrites
   view: OutboxView | undefined
   showing: Promise<unknown> | undefined
   /**
@@ -136,8 +135,10 @@ export class Outbox implements Overlay, SendingOutbox {
       this.invariants
     )
     this.#sender = new Sender(parts, this)
-    this.actions = new WaitingActions(parts, this.entries, name => this.#sender.wake(name, true))
-    this.entries.onMove = entry => this.actions.moved(entry)
+    this.dependents = new DependentWrites(parts, this.entries, name =>
+      this.#sender.wake(name, true)
+    )
+    this.entries.onMove = entry => this.dependents.moved(entry)
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
       entries: this.entries,
@@ -145,8 +146,8 @@ export class Outbox implements Overlay, SendingOutbox {
       rows: this.#rows,
       callers: this.#callers,
       sender: this.#sender,
-      actions: this.actions,
-      keptActions: new KeptActions(parts, storage),
+      dependents: this.dependents,
+      journal: openJournal(parts, storage),
       mayBeLost: entry => this.restores.mayHaveTaken(entry),
       taken: this.taken,
       invariants: this.invariants,
@@ -180,6 +181,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const { protocol, connectivity } = this.#parts
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       advanced?.()
+      entry.isDependent = this.maker.isDependent(entry.name)
       this.maker.loaded(entry)
       this.entries.add(entry)
       this.entries.at.waiting.order.loaded(entry)
@@ -197,7 +199,7 @@ export class Outbox implements Overlay, SendingOutbox {
     }
     this.failed.ticketChanged()
     for (const entry of [...this.entries.at.waiting.entries.values()])
-      if (entry.isOfInbox) this.actions.holdsBack(entry)
+      if (entry.isDependent) this.dependents.holdsBack(entry)
     this.restores.start()
     connectivity.hasUnsentWork = () => !this.isDelivered
     connectivity.onChange(() => {
@@ -215,7 +217,7 @@ export class Outbox implements Overlay, SendingOutbox {
   async stop(reason: StoreError): Promise<void> {
     this.#stopReason ??= reason
     this.#sender.stop()
-    this.actions.stop()
+    this.dependents.stop()
     this.restores.stop()
     await this.#rows.flushed()
     this.#callers.stop(reason)
@@ -228,7 +230,7 @@ export class Outbox implements Overlay, SendingOutbox {
   #halt(error: StoreError): void {
     this.#stopReason = error
     this.#sender.stop()
-    this.actions.stop()
+    this.dependents.stop()
     this.restores.stop()
     this.#callers.stop(error)
     this.#parts.driver.halt(error)
@@ -238,13 +240,13 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * True for a write that goes through the outbox. A client has no replica, so it needs the outbox
-   * even for `w: 1`. An action that waits for a file needs it on any peer.
+   * even for `w: 1`. A dependent write needs it on any peer.
    */
   takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
     const { protocol, connectivity } = this.#parts
     // A departure hands over the replica and not the outbox, so a write in it would stay behind.
     if (!sloppy || protocol.isLeaving) return false
-    if (until === 'saved here' && isInboxKey(toMapKey(key))) return true
+    if (until === 'saved here' && this.maker.isDependent(toMapKey(key))) return true
     if (!this.isDevice) return false
     if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
     // The replica of a peer that is the whole cluster is all the disk that a write needs.
@@ -281,8 +283,8 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
-    // Also offline, so that an action waits for the work before it, and not for later work.
-    if (entry.isOfInbox) this.actions.holdsBack(entry)
+    // Also offline, so that it waits for the work before it, and not for later work.
+    if (entry.isDependent) this.dependents.holdsBack(entry)
     this.#sender.wake(entry.name, true)
     // A row waits for the acknowledgement only in a stream of calls that do not wait for their rows.
     // A user's edit beside a backlog is no such stream.

@@ -1,6 +1,6 @@
 /**
  * What a device does when it learns that the servers were put back to a backup. It verifies all its
- * spare copies, whether or not a screen shows them, and then looks for lost actions. `README.md` has
+ * spare copies, whether or not a screen shows them, and then asks the journal what is lost. `README.md` has
  * the steps, under "After a restore".
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -36,7 +36,7 @@ interface CheckingOutbox {
 /** The time of the last restore that this device has checked to the end. */
 const checkedKey = metaKey('checked-restore/1')
 const lookMs = { first: 100, later: 2000, atRejected: 20_000 } as const
-/** A write that keeps failing, as on a full server, holds the device's actions back this long. */
+/** A write that keeps failing, as on a full server, holds the dependent writes back this long. */
 const holdMsMax = 30_000
 const othersResendMs = 12_000
 /** The hello that tells the backup's age has taken some time. */
@@ -98,7 +98,7 @@ export class RestoreCheck {
     if (this.#heardAtMs > 0 && restore.atMs <= this.#heardAtMs) return
     this.#heardAtMs = restore.atMs
     this.#unchecked = restore
-    this.#steps.actions.isPaused = true
+    this.#steps.dependents.isPaused = true
     if (this.#state === 'idle') void this.#run()
     else this.#wake?.()
   }
@@ -114,7 +114,7 @@ export class RestoreCheck {
         this.#parts.options.logger.warn('the check after a restore has failed, and is repeated', {
           message: String(error)
         })
-        this.#resumeActions()
+        this.#resumeDependents()
       }
     } while (await this.#rest(this.isUnderWay ? lookMs.later : lookMs.atRejected))
   }
@@ -124,7 +124,7 @@ export class RestoreCheck {
     const row = await firstIntact(storage, [checkedKey])
     if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
       if (!(await this.#verifyWrites(restore))) return
-      while (!(await this.#listLostActions()))
+      while (!(await this.#resubmitLost()))
         if (!(await this.#rest(lookMs.later)) || this.#unchecked !== restore) return
       // A reload must find the lost writes waiting, or check them again.
       await this.#steps.rows.flushed()
@@ -133,7 +133,7 @@ export class RestoreCheck {
     }
     if (this.#unchecked !== restore) return
     this.#unchecked = undefined
-    this.#resumeActions()
+    this.#resumeDependents()
     this.#forgetOutlived()
   }
 
@@ -160,17 +160,19 @@ export class RestoreCheck {
       const resent = copies
         .map(([entry]) => entry)
         .filter(entry => entry.stage === 'waiting' && entries.contains(entry))
-      if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isOfInbox)) continue
-      this.#resumeActions()
+      if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isDependent))
+        continue
+      this.#resumeDependents()
       if (unverified.length === 0) return true
     }
   }
 
   /** False if the owners have not answered. */
-  async #listLostActions(): Promise<boolean> {
-    const { keptActions, sender, entries } = this.#steps
+  async #resubmitLost(): Promise<boolean> {
+    const { journal, sender, entries } = this.#steps
+    if (journal === undefined) return true
     const { protocol, random, clock } = this.#parts
-    const writes = await keptActions.lost(async key => {
+    const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
       // A watch shows a lost answer for some seconds more. The page would take it for the answer to
       // the action that is put back, and remove that action.
@@ -216,10 +218,10 @@ export class RestoreCheck {
     }
   }
 
-  #resumeActions(): void {
-    const { actions, sender } = this.#steps
-    if (!actions.isPaused) return
-    actions.isPaused = false
+  #resumeDependents(): void {
+    const { dependents, sender } = this.#steps
+    if (!dependents.isPaused) return
+    dependents.isPaused = false
     sender.restart()
   }
 

@@ -61,7 +61,7 @@ export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry):
 /** True if such a copy is so young that the server's backup stream may still lack the write. */
 export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isOfInbox
+  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isDependent
 }
 
 /** True if such a copy is older than any backup that should be restored. */

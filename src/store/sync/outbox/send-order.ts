@@ -109,9 +109,9 @@ export class SendOrder {
     if (!this.#resolvedLists.includes(list)) this.#resolvedLists = [...this.#resolvedLists, list]
   }
 
-  /** The entry is waiting. An action may wait for a video, so it holds no other write back. */
+  /** The entry is waiting. A dependent write may wait for a video, so it holds no other write back. */
   add(entry: OutboxEntry): void {
-    if (entry.isOfInbox) return
+    if (entry.isDependent) return
     const list = listOf(entry.key)
     this.#holding.set(list, (this.#holding.get(list) ?? new Set<OutboxEntry>()).add(entry))
     this.#places.add(entry)

@@ -55,7 +55,7 @@ const refusalTriesMax = 12
 export interface SendingOutbox {
   readonly entries: Entries
   readonly invariants: Invariants
-  readonly actions: { holdsBack(entry: OutboxEntry): boolean }
+  readonly dependents: { holdsBack(entry: OutboxEntry): boolean }
   readonly failed: {
     refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void
     /**
@@ -229,7 +229,7 @@ export class Sender {
     const { entries } = this.#outbox
     if (state.stage !== 'waiting') return false
     if (state.awaitsCommit) return true
-    if (entry.isOfInbox && this.#outbox.actions.holdsBack(entry)) return true
+    if (entry.isDependent && this.#outbox.dependents.holdsBack(entry)) return true
     if (place > this.#pipeline.lastPlace) {
       this.#early.add(place, name)
       return true

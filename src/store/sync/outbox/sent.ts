@@ -8,10 +8,10 @@ import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
 import { checkOfSent } from './unsent-entries.ts'
 
-/** The outbox has news when it is empty. While a user types or an action waits, it is not. */
+/** The outbox has news when it is empty. While a user types or a write is held, it is not. */
 const lookEveryMs = 250
 /**
- * How long a connected device waits for actions that wait for a part of the app's own. The caller
+ * How long a connected device waits for writes that wait for a part of the app's own. The caller
  * may be that very part, which sends its work after the writes.
  */
 const ownPartMsMax = 5000
@@ -27,7 +27,7 @@ interface SendingPeer {
 /** The writes that a caller does not wait for. */
 export interface NotAwaited {
   readonly key: Uint8Array | undefined
-  readonly actions: boolean
+  readonly dependents: boolean
 }
 
 export async function untilSent(
@@ -37,11 +37,11 @@ export async function untilSent(
 ): Promise<void> {
   const { outbox } = peer
   const left = except.key && toMapKey(except.key)
-  const isAwaited = ({ name, isOfInbox }: OutboxEntry): boolean =>
-    name !== left && !(except.actions && isOfInbox)
+  const isAwaited = ({ name, isDependent }: OutboxEntry): boolean =>
+    name !== left && !(except.dependents && isDependent)
   const areSent = checkOfSent(outbox.entries, isAwaited)
   const areOthersSent = checkOfSent(outbox.entries, isAwaited, entry =>
-    outbox.actions.awaitsOwnPart(entry)
+    outbox.dependents.mayAwaitCaller(entry)
   )
   const { clock, connectivity } = peer.run
   let sinceMs = clock.monotonicMs()

@@ -344,7 +344,7 @@ export class SyncStates {
     for (const stage of ['refused', 'waiting', 'held'] as const)
       for (const { key } of this.#entriesAt(stage, scope))
         yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
-    for (const [{ key }, { names }] of this.#peer.outbox.actions.earlierScopes)
+    for (const [{ key }, { names }] of this.#peer.outbox.dependents.earlierScopes)
       if (scope === undefined || names.has(scope.id))
         yield { state: this.#stateOfUnsent(key), scopes: scope ? [scope.id] : [...names] }
   }

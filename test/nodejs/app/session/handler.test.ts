@@ -151,7 +151,7 @@ test('a shared login gets tickets for more devices than the 100 that may be conn
   const { ask } = handlerWith(byHeader)
   for (let count = 0; count < 101; count++)
     expect((await ask(`/tickets/${authorityOf(createKey())}`, post('visitor'))).status).toBe(200)
-  expect(runOf(peer).options.userLimit.connectionsMax).toBe(100)
+  expect(runOf(peer).options.hooks.connectionsMax).toBe(100)
 })
 
 test('a server admits a bounded number of devices of one user, whatever tickets she has', async () => {

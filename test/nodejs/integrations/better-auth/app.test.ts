@@ -11,7 +11,7 @@ import { controlClient } from '../../../../src/cli/access/control/client.ts'
 import { consoleAnswer } from '../../../../src/cli/console/routes.ts'
 import { named } from '../../../../src/cli/console/store.ts'
 import { dynameshAdapter, type AccountsServer } from '../../../../src/entry/better-auth.ts'
-import { setBackupWait } from '../../../../src/store/support/backed-up.ts'
+import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/accounts.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
 import { runCommand } from '../../../setup/test-terminal.ts'
@@ -116,7 +116,8 @@ test('a full server takes logins and erasures, and no sign-up', async () => {
 test('a sign-up and a sign-out wait for the backup, and a login does not', async () => {
   const { mesh, api, signUp, logIn } = await app()
   const seen: unknown[] = []
-  setBackupWait(mesh.peer, async () => void seen.push((await accountKeys(mesh.peer))['session']))
+  hooksOf(mesh.peer).awaitBackup = async () =>
+    void seen.push((await accountKeys(mesh.peer))['session'])
   await signUp('ada')
   await logIn('ada')
   await api.signOut({ headers: await logIn('ada') })

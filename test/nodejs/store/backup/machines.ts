@@ -2,7 +2,7 @@
 import { createServer, type RequestListener } from 'node:http'
 import { join } from 'node:path'
 import type { BackupOptions, ServerOptions } from '../../../../src/entry/server.ts'
-import { backedUp } from '../../../../src/store/support/backed-up.ts'
+import { backedUp } from '../../../../src/store/extension/hooks.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
 import { smallS3 } from '../../../setup/small-s3.ts'
 import { until } from '../../../setup/until.ts'

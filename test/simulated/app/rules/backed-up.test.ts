@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction } from '../../../../src/app/actions/definition.ts'
 import { agreeIn } from '../../../../src/app/agree/agree.ts'
-import { setBackupWait } from '../../../../src/store/support/backed-up.ts'
+import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { Stage, type Process } from './stage.ts'
 
 async function started() {
@@ -12,7 +12,7 @@ async function started() {
   const name = stage.addBackEnd(() => undefined)
   await stage.cluster.run(2000)
   const [process, waiting] = [stage.process(name) as Process, [] as (() => void)[]]
-  setBackupWait(process.peer, () => new Promise(resolve => void waiting.push(resolve)))
+  hooksOf(process.peer).awaitBackup = () => new Promise(resolve => void waiting.push(resolve))
   const sendPiece = (): Promise<void> => {
     for (const resolve of waiting.splice(0)) resolve()
     return stage.cluster.run(1000)

@@ -1,4 +1,5 @@
 /** An app on one machine: server and back end in one process, which starts as `startServer` does. */
+import { replicaPolicy } from '../../../../../src/app/policy/replica-policy.ts'
 import type { PeerId } from '../../../../../src/dynamo/core/identifiers.ts'
 import { readBackup } from '../../../../../src/store/sync/device/backup-reader.ts'
 import { endEarlierTickets } from '../../../../../src/store/peer/operations/earlier-tickets.ts'
@@ -115,7 +116,10 @@ export class Machine {
     const gap = (line: string): void => this.#scene.found('BROKE', `the stream has a gap: ${line}`)
     const moment = await Moment.read({ sealed, gap })
     if (moment === undefined) return gap('it is empty')
-    await takeInBlocks(peer, readBackup(moment.asBackup(peer.cluster, moment.blocksToRestore())))
+    await takeInBlocks(
+      peer,
+      readBackup(moment.asBackup(peer.cluster, moment.blocksToRestore(replicaPolicy)))
+    )
     await writeNote(runOf(peer).storage, { origin: moment.origin })
     await markRestored(peer, moment.mark)
   }

@@ -1,0 +1,52 @@
+/**
+ * The keys and lists that the app framework keeps for itself. Each name begins with `@`, so that no
+ * grant for an app's own data covers it by accident. The names are stored, so they cannot change.
+ * The store has two more: see `store/support/restore-mark.ts`.
+ */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+
+/** Each value is a whole name, or the beginning of many names. A number is that of a format. */
+export const reservedKeys = {
+  /** Inboxes, decisions, steps and answers (`action-keys.ts`). */
+  actions: '@actions',
+  /** Users and logins. The core has the name, because a grant of all keys leaves these out. */
+  accounts: accountsPrefix,
+  /** For each user, the devices that have a ticket. */
+  devices: '@devices:',
+  /** The history of each collection (`history-names.ts`). */
+  history: '@history.1.',
+  /** Queues, runs and schedules (`app/jobs/stored.ts`). */
+  jobs: '@jobs',
+  /** The collections that have a hook. */
+  hookedCollections: '@jobs-hooked.1',
+  /** What only back ends read of teams, such as the rosters. */
+  teamState: '@teams:',
+  /** For each team, its members as pages see them. */
+  membersOfTeam: '@team',
+  /** For each user, her teams. */
+  teamsOfUser: '@teams-of',
+  allTeams: '@teams-all',
+  /** The deleted teams whose data is still being erased. */
+  erasingTeams: '@teams-erasing',
+  /** An intent record for each change of a team that is under way. */
+  unsettledTeams: '@teams-unsettled',
+  /** How much of its quota each team has used. */
+  quotaLedger: '@teams-space',
+  /** A key for each erased user. */
+  erasedUsers: '@users:erased:',
+  /** An operator's orders about users, and the back ends' answers. */
+  userOrders: '@users-orders',
+  userAnswers: '@users-answers'
+} as const
+
+const atSign = 0x40
+
+/** The name of a plain key or of a list, if it begins with `@`. */
+export function reservedNameOf(key: Uint8Array): string | undefined {
+  // Every write asks, and this spares most of them the parsing.
+  if (!key.includes(atSign)) return undefined
+  const name = partsOf(key)?.[0] ?? key
+  return name[0] === atSign ? toMapKey(name) : undefined
+}

@@ -1,0 +1,61 @@
+/** Tells the outbox about actions: each write of a device's inbox is a dependent write. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { Dependency, KeyValue, OutboxPolicy } from '../../store/extension/policy.ts'
+import { isInboxKey, partsOfSender } from '../keys/action-keys.ts'
+import { isRemovalId } from '../keys/removal-keys.ts'
+import { awaited } from './awaited.ts'
+import { KeptActions } from './kept-actions.ts'
+import { elementsOf, fieldsOf } from './untrusted-json.ts'
+
+/**
+ * How long a connected device waits for a new team. The founding may never be answered: after a
+ * refusal, it shares one write with the action that waits for it.
+ */
+const foundingMsMax = 30_000
+
+/** The outbox asks again and again about a value that may have a thousand actions. */
+const parsed = new WeakMap<Uint8Array, readonly Dependency[]>()
+
+export const outboxPolicy: OutboxPolicy = {
+  isDependent: isInboxKey,
+  dependenciesOf,
+  mayOvertake: removesOnlyOthers,
+  openJournal: environment => new KeptActions(environment)
+}
+
+/** What the actions of an inbox name in `waitsFor` (`app/actions/stored.ts`). */
+function dependenciesOf({ value }: KeyValue): readonly Dependency[] {
+  if (value === undefined) return []
+  let dependencies = parsed.get(value)
+  if (dependencies === undefined) {
+    const named = new Set(elementsOf(value)?.flatMap(({ waitsFor }) => waitsFor))
+    dependencies = [...named].filter(id => typeof id === 'string').map(dependencyOf)
+    parsed.set(value, dependencies)
+  }
+  return dependencies
+}
+
+function dependencyOf(id: string): Dependency {
+  if (id.startsWith(awaited.founding)) {
+    const milestone = id.slice(awaited.founding.length)
+    return { id, kind: 'action', milestone, waitMsMax: foundingMsMax }
+  }
+  const isPerTab = id.startsWith(awaited.inTab)
+  const kind = isPerTab ? id.slice(awaited.inTab.length) : id
+  // Files never wait for an action. Any other part is the app's own, and may.
+  return { id, kind, isPerTab, mayAwaitWrites: id !== 'file' }
+}
+
+/**
+ * True for an inbox whose actions are all removals, and none of its own user. Her unsent edits need
+ * the rights that she gives up.
+ */
+function removesOnlyOthers({ key, value }: KeyValue): boolean {
+  const sender = partsOfSender(toMapKey(partsOf(key)?.[1] ?? key))
+  const actions = elementsOf(value)?.filter(({ id }) => id !== undefined)
+  if (actions === undefined) return false
+  return actions.every(
+    ({ id, input }) => isRemovalId(id) && fieldsOf(input)['user'] !== sender?.user
+  )
+}

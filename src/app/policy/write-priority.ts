@@ -1,0 +1,63 @@
+/**
+ * Which of the app's writes a full disk still takes, and how far into its reserve. The less a user
+ * can cause of a kind of write, the further it may go, so no user can use up the space for her own
+ * erasure. A writer states the priority at a fixed place of its key or value (`keys/removal-keys.ts`).
+ */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import type { ReplicaWrite } from '../../store/extension/policy.ts'
+import { actionsName, begunList, doneWorkPrefixes, isInboxKey } from '../keys/action-keys.ts'
+import { isHistory } from '../keys/history-names.ts'
+import { accountRemovalMark, isRemovalId, removalMark, signUpMark } from '../keys/removal-keys.ts'
+import { reservedKeys, reservedNameOf } from '../keys/reserved-keys.ts'
+import { isKeyOfRights } from '../keys/rights-keys.ts'
+import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
+
+/** The store itself gives each delete 7 / 8. */
+const shares = {
+  /** A history record without values. Until it is stored, the queue keeps the deleted bytes. */
+  bareHistory: 2 / 8,
+  /** A user must be able to log in, to free space. */
+  login: 3 / 8,
+  /** What a running action has done, or the next back end would send its mail again. */
+  doneWork: 4 / 8,
+  /** The action by which an admin removes a member, or deletes a team. */
+  removal: 5 / 8,
+  /** Members, erased users, and the end of an account or a login. */
+  rights: 1
+}
+
+export function reserveShareOf(write: ReplicaWrite): number {
+  const name = reservedNameOf(write.key)
+  if (name === undefined) return 0
+  if (isKeyOfRights(write.key)) return shares.rights
+  if (name.startsWith(reservedKeys.accounts)) return shareOfAccount(write)
+  if (isHistory(name)) return write.values().some(isBareHistory) ? shares.bareHistory : 0
+  if (!name.startsWith(`${actionsName}:`)) return 0
+  if (isOfRemoval(name, write)) return shares.removal
+  return doneWorkPrefixes.some(prefix => name.startsWith(prefix)) ? shares.doneWork : 0
+}
+
+function shareOfAccount({ key, isDelete, values }: ReplicaWrite): number {
+  if (itemOf(key).startsWith(signUpMark)) return 0
+  const hasTrailer = (value: Uint8Array): boolean =>
+    toMapKey(value.subarray(-accountRemovalMark.length)) === accountRemovalMark
+  return isDelete || values().some(hasTrailer) ? shares.rights : shares.login
+}
+
+function isBareHistory(value: Uint8Array): boolean {
+  const { lacksValues, before } = fieldsOf(jsonOf(value))
+  return lacksValues === true && before === undefined
+}
+
+/** An action's id is a segment of the keys about it, and a field in the lists of actions. */
+function isOfRemoval(name: string, { key, values }: ReplicaWrite): boolean {
+  if (`${name}:${itemOf(key)}`.split(/[:/]/).some(isRemovalId)) return true
+  if (name !== begunList && !isInboxKey(toMapKey(key))) return false
+  // `app/actions/inbox-value.ts` has these fields.
+  return values()
+    .flatMap(value => elementsOf(value) ?? [])
+    .some(({ id, answered, less }) => isRemovalId(id ?? answered) || less === removalMark)
+}
+
+const itemOf = (key: Uint8Array): string => toMapKey(partsOf(key)?.[1] ?? new Uint8Array())

@@ -1,0 +1,24 @@
+/** The engine's side of `store/extension/hooks.ts`. */
+import { verdictsSince } from '../../../dynamo/protocol/wire/versions.ts'
+import type { EngineView } from '../../extension/hooks.ts'
+import type { Run } from '../driver/run.ts'
+
+export function engineView(currentRun: () => Run): EngineView {
+  return {
+    logger: currentRun().options.logger,
+    wasRestored: () => currentRun().connectivity.ownRestore !== undefined,
+    validatingMembers: () => {
+      const { ringPeer } = currentRun()
+      const { serving, next } = ringPeer.rings()
+      const others = [...serving.members, ...next.members].filter(
+        ({ peerId }) => peerId !== ringPeer.self
+      )
+      return new Map(
+        others.map(({ peerId }) => {
+          const version = ringPeer.wireVersions.get(peerId)
+          return [peerId, version === undefined ? undefined : version >= verdictsSince]
+        })
+      )
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** The hooks by which the layers above the store take part in one running peer (`README.md`). */
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { UserLimit } from '../../dynamo/core/members/user-limit.ts'
+import type { WriteCheck } from '../../dynamo/core/write-check.ts'
+import type { Logger } from '../../dynamo/ports/logger.ts'
+
+/** A peer has one such object, also through a restart after a lost storage. */
+export interface PeerHooks extends WriteCheck, UserLimit {
+  // The app sets these and the inherited fields, and the store reads them.
+
+  /** `peer.stop()` and `peer.leave()` wait for these, so that work under way is not cut off. */
+  readonly beforeStop: Set<BeforeStop>
+  /** The user who is logged in. The peer shows no rows that a server has rendered for another. */
+  user?: string
+
+  // The store sets these, and the app reads them.
+
+  /** Is absent in a peer that tabs share, because its engine may run in another tab. */
+  engine?: EngineView
+  /**
+   * Is absent without a continuous backup. It resolves when all that the peer has committed is in
+   * the backup, or at once while the bucket is away. It never rejects, and it never resolves on a
+   * server that another one has fenced.
+   */
+  awaitBackup?: () => Promise<void>
+}
+
+/** Returns `undefined` if there is nothing to wait for. The promise never rejects. */
+export type BeforeStop = (options: {
+  readonly timeoutMs: number
+  readonly logger: Logger
+}) => Promise<void> | undefined
+
+/** What the app may know of an engine, beyond the peer's public calls. */
+export interface EngineView {
+  readonly logger: Logger
+  /** True if this server has ever been restored from a backup. */
+  wasRestored(): boolean
+  /**
+   * For each other member of the ring, whether its release can validate writes. Only a connection
+   * tells that, so it is `undefined` for a member that is not connected.
+   */
+  validatingMembers(): ReadonlyMap<PeerId, boolean | undefined>
+}
+
+/** A registered symbol, because an app's bundles may each have a copy of this file. */
+export const hooksKey: unique symbol = Symbol.for('dynamesh.hooks.1')
+
+export const newHooks = (): PeerHooks => ({ judge: undefined, beforeStop: new Set() })
+
+/** An app's test double of a peer has no hooks, so it gets some that nobody calls. */
+export function hooksOf(peer: object): PeerHooks {
+  return (peer as { [hooksKey]?: PeerHooks })[hooksKey] ?? newHooks()
+}
+
+/**
+ * Lets work of which no device keeps a copy, such as an invoice number, wait for the backup.
+ * Otherwise a lost machine could give that number again.
+ */
+export function backedUp(peer: object): Promise<void> | undefined {
+  return hooksOf(peer).awaitBackup?.()
+}
+
+/** Returns a function that removes the hook again. */
+export function holdUpStop(peer: object, hook: BeforeStop): () => void {
+  const { beforeStop } = hooksOf(peer)
+  beforeStop.add(hook)
+  return () => void beforeStop.delete(hook)
+}

@@ -1,0 +1,113 @@
+/**
+ * The questions that the store asks about keys and values whose meaning it does not know
+ * (`README.md`). The platform supplies the answers, which are the same for all peers.
+ */
+import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
+
+/** What every peer asks. */
+export interface OutboxPolicy {
+  /**
+   * True if the writes of this key are dependent writes. The outbox sends such a write only when
+   * its dependencies and all earlier writes are through. `name` is the key by `toMapKey`.
+   */
+  isDependent(name: string): boolean
+  dependenciesOf(write: KeyValue): readonly Dependency[]
+  /** True if a dependent write may overtake a write that waits for space on a full server. */
+  mayOvertake(write: KeyValue): boolean
+  openJournal(environment: JournalEnvironment): Journal
+}
+
+export interface KeyValue {
+  readonly key: Uint8Array
+  /** `undefined` for a delete. */
+  readonly value: Uint8Array | undefined
+}
+
+/** Work outside the outbox, such as an upload, which a part of the device does (`api/parts.ts`). */
+export interface Dependency {
+  /** Equal dependencies have the same id. */
+  readonly id: string
+  /** The kind of the part. */
+  readonly kind: string
+  /** True if each tab has such work of its own. Otherwise the answer of one tab counts for all. */
+  readonly isPerTab?: boolean
+  /** Awaits this milestone of the part ({@link Milestones}), in place of its unsent work. */
+  readonly milestone?: string
+  /** How long a connected device waits. @default for ever */
+  readonly waitMsMax?: number
+  /** True if the part may itself wait for `peer.sent()`, which must then break the deadlock. */
+  readonly mayAwaitWrites?: boolean
+}
+
+export interface Milestones {
+  reached(milestone: string, signal: AbortSignal): Promise<void>
+}
+
+/** A device's record of its dependent writes, for the case that a restore takes their effects. */
+export interface Journal {
+  /** The owners have acknowledged this dependent write. */
+  keep(write: KeyValue): void
+  /** The writes to send after a restore, or `undefined` if a read has failed. */
+  lost(read: FreshRead): Promise<readonly KeyValue[] | undefined>
+}
+
+/** Gives a key as the device shows it after a fresh read, or `undefined` if the read has failed. */
+export type FreshRead = (key: Uint8Array) => Promise<WholeRecord | undefined>
+
+export interface JournalEnvironment {
+  wallMs(): number
+  mayRead(key: Uint8Array): boolean
+  /** The local rows whose names begin with the prefix. Such rows are not replicated. */
+  rows(prefix: string): AsyncIterable<{ readonly value: Uint8Array }>
+  /** Writes local rows in one commit. A row without a value is deleted. */
+  write(rows: readonly { readonly name: string; readonly value?: Uint8Array }[]): Promise<void>
+}
+
+/** What a peer asks that holds replicas. A client's page does not load it. */
+export interface ReplicaPolicy {
+  /** The priority of a write on a full disk: how much of the reserve it may use, from 0 to 1. */
+  reserveShareOf(write: ReplicaWrite): number
+  /** True for a key that is still stored when the replica has `keysMax` keys. */
+  isSpareKey(key: Uint8Array): boolean
+  /**
+   * The restore point from which a point-in-time restore takes this key. For example, a revoked
+   * login must come from the latest one, or the restore would revive it.
+   */
+  restorePointOf(key: Uint8Array): 'chosen' | 'latest' | 'both'
+  beginImport<Entry extends ImportedEntry>(environment: ImportEnvironment): ImportFilter<Entry>
+}
+
+export interface ReplicaWrite {
+  readonly key: Uint8Array
+  readonly isDelete: boolean
+  /** The values of the key's siblings in this commit. It decodes the record. */
+  values(): readonly Uint8Array[]
+}
+
+export interface ImportedEntry {
+  readonly key: Uint8Array
+  readonly kind: 'replica' | 'kept' | 'unsent'
+}
+
+/** Sees the entries of one import, and may drop some or defer them to the end. */
+export interface ImportFilter<Entry> {
+  /** Returns the entries to merge now. */
+  before(entries: readonly Entry[]): Promise<readonly Entry[]>
+  /** The entries to merge when the owners have all others. */
+  takeDeferred(): readonly Entry[]
+  /** The import has succeeded. */
+  end(): Promise<void>
+  /** A sentence for the error of an import that has failed halfway. */
+  readonly advice: string | undefined
+}
+
+export interface ImportEnvironment {
+  monotonicMs(): number
+  /** The wall time by which values expire. */
+  wallMs(): number
+  read(key: string): Promise<{
+    readonly texts: readonly (string | undefined)[]
+    /** Writes a value that supersedes those which were read. */
+    replace(text: string, expiresAt: number | undefined): Promise<unknown>
+  }>
+}

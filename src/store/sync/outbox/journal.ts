@@ -1,0 +1,24 @@
+/** Gives the policy's journal of dependent writes its rows in this peer's storage. */
+import type { Storage } from '../../../dynamo/ports/storage.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import type { Journal } from '../../extension/policy.ts'
+
+export function openJournal(
+  { platform, clock, tickets }: Pick<Run, 'platform' | 'clock' | 'tickets'>,
+  storage: Storage
+): Journal | undefined {
+  return platform.outboxPolicy?.openJournal({
+    wallMs: () => clock.wallMs(),
+    mayRead: key => tickets?.grants('read', key) !== false,
+    rows: prefix => intactRows(storage, { prefix: metaKey(prefix) }, () => undefined),
+    write: rows =>
+      storage.write(
+        rows.map(({ name, value }) => {
+          const key = metaKey(name)
+          return value === undefined ? { type: 'delete', key } : { type: 'put', key, value }
+        })
+      )
+  })
+}
