@@ -5,7 +5,7 @@
  *
  * A page loads this file before the engine, so it must import nothing that runs the protocol.
  */
-import { isStep } from '../extension/write-step.ts'
+import { isStep } from '../support/write-step.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type {
   ExpireTicketsOptions,

@@ -5,7 +5,7 @@
  * cannot supply options. A getter that throws is reported as an invalid option, not as an internal
  * error.
  */
-import { writeStep } from '../extension/write-step.ts'
+import { writeStep } from './write-step.ts'
 import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'

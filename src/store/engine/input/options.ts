@@ -3,7 +3,7 @@
  * together.
  */
 import { newHooks, type PeerHooks } from '../../extension/hooks.ts'
-import { isStep } from '../../extension/write-step.ts'
+import { isStep } from '../../support/write-step.ts'
 import { type RequestId, isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
   clusterKeysMax,
@@ -322,7 +322,7 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete that the calling tab has made to what it shows. It waits for no owner. */
   readonly isMade?: boolean
-  /** See `store/extension/write-step.ts`. */
+  /** See `store/support/write-step.ts`. */
   readonly isStep?: true | undefined
   /** Writes that the calling tab has from its HTML, and has made the edit to. */
   readonly rendered?: readonly SupersededWrite[]

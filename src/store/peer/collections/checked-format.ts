@@ -1,5 +1,5 @@
 /** The format of an entry whose collection has the option `check`. */
-import { writeStep } from '../../extension/write-step.ts'
+import { writeStep } from '../../support/write-step.ts'
 import type { EntryCheck } from '../../api/collections.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Format } from './formats.ts'

@@ -2,7 +2,7 @@
  * Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has
  * their options, and says what each write does.
  */
-import { writeStep } from '../../extension/write-step.ts'
+import { writeStep } from '../../support/write-step.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'

@@ -85,7 +85,7 @@ export interface Format<Value> {
   readonly statesChanges?: true
   /** The collection's option, for a write whose bytes `write` does not make. */
   readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
-  /** True once the check has said that its write is a step (`store/extension/write-step.ts`). */
+  /** True once the check has said that its write is a step (`store/support/write-step.ts`). */
   isStep?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt?: Uint8Array) => Uint8Array
