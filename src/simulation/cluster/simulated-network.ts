@@ -16,6 +16,8 @@ import type { VirtualTime } from './virtual-time.ts'
 /** A peer as the network sees it. */
 export interface Endpoint {
   readonly peer: PeerId
+  /** A real client listens on no address, so it is always the one that dials. */
+  readonly isClient?: boolean
   hello(admitted?: PeerId): Uint8Array
   /** True when the other peer may come in. */
   admit(peer: PeerId, hello: Uint8Array): boolean
@@ -420,7 +422,8 @@ export class SimulatedNetwork {
     if (!this.#hasRoom(a) || !this.#hasRoom(b)) return
     this.statistics.dials += 1
     // The one that dials greets first, and the answer may depend on who that is.
-    const isDialledByB = this.#wanted.get(a)?.has(b) !== true
+    const isDialledByB =
+      left.isClient === right.isClient ? this.#wanted.get(a)?.has(b) !== true : right.isClient
     const isAdmitted = isDialledByB
       ? left.admit(b, right.hello()) && right.admit(a, left.hello(b))
       : right.admit(a, left.hello()) && left.admit(b, right.hello(a))

@@ -266,6 +266,10 @@ export class SimulatedPeer implements RunHost {
     this.#run?.call(peer => peer.evict(member, { force: true })).catch(() => undefined)
   }
 
+  get isClient(): boolean {
+    return this.#run?.handlers?.isClient === true
+  }
+
   hello(admitted?: PeerId): Uint8Array {
     return this.#run?.handlers?.hello(admitted) ?? new Uint8Array(0)
   }
