@@ -1,5 +1,5 @@
 /** The repository checks itself. Each message says what to do. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, globSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
@@ -79,14 +79,16 @@ describe('files', () => {
     ).toEqual([])
   })
 
-  test('every folder of src is on the map in the manual', () => {
+  test('every folder of src is on the map of its layer', () => {
     const folders = new Set(
       sourceFiles('src').map(file => file.slice('src/'.length, file.lastIndexOf('/') + 1))
     )
-    const map = readText('docs/design/architecture.md') + readText('src/README.md')
+    const map = globSync('src/{,*/}README.md', { cwd: projectFolder })
+      .map(page => readText(page))
+      .join('')
     expect(
       [...folders].filter(folder => folder !== '' && !map.includes(`\`${folder}\``)),
-      'add a line to src/README.md'
+      'add a line to the README.md of its layer'
     ).toEqual([])
   })
 })

@@ -1,4 +1,4 @@
-/** Ends the background work of a binding together with its peer. */
+/** Ends background work together with its peer. */
 import type { Live } from '../../store/support/live.ts'
 
 /** A controller that also aborts when the peer has stopped. */

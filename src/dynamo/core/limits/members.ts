@@ -1,4 +1,4 @@
-/** The bounds that the engine of a client does without: those of members, servers and bindings. */
+/** The bounds that the engine of a client does without: those of members, servers and apps. */
 
 /** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */
 export const spareKeysMax = 4096
