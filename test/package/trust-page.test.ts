@@ -434,6 +434,28 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'a user founds only so many teams'
     ]
   ],
+  'A user who is removed while a box is cut off': [
+    [
+      'can keep its access at that box until the link is back; cannot exceed its old role there',
+      'nodejs/app/server/island.test.ts',
+      'works through an outage and a restart'
+    ],
+    [
+      'cannot use a ticket of that box at another machine, or after that outage',
+      'simulated/store/island.test.ts',
+      'counts at no other server'
+    ],
+    [
+      'cannot stay beyond `islandMs` by a restart of the box, or by a clock that is set back',
+      'simulated/store/island.test.ts',
+      'the lease ends for all clients'
+    ],
+    [
+      'cannot gain time by a link that is up only for a moment',
+      'simulated/store/island.test.ts',
+      'too briefly'
+    ]
+  ],
   'A server, or another replica': [
     [
       "cannot end a client's tickets",

@@ -1,7 +1,7 @@
 /** The calls that erase a user, and the order of their steps. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { pause, realSurroundings } from '../../store/support/surroundings.ts'
@@ -10,7 +10,6 @@ import { mustBeUser } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { groupBytesMax } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
-import { unavailable } from '../http/login.ts'
 import type { InnerSessionHandler } from '../session/handler.ts'
 import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts'
 import { hashOf } from '../model/ids.ts'
@@ -40,7 +39,7 @@ export function serveUsersOn(
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
   // A login does not insist on a majority, so that an outage locks out no user who is known here.
-  sessions.keepOut(user => isErased(user).catch(unavailable))
+  sessions.keepOut(isErased)
 
   async function eraseCovered(prefix: string): Promise<void> {
     // `cart:${id}` with an empty id must not erase the carts of all users.

@@ -39,8 +39,11 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
 }
 
 /** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
-export function unavailable(error: unknown): never {
-  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw error
+export function unavailable(thrown: unknown): never {
+  if (thrown instanceof Refusal) throw thrown
+  // A library such as Better Auth wraps the error of its database.
+  const error = thrown instanceof Error && !isStoreError(thrown) ? thrown.cause : thrown
+  if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw thrown
   throw new Refusal(
     503,
     error.code,

@@ -6,15 +6,14 @@ import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { jobSenderPrefix, pauseKey, stuckList } from '../keys/action-keys.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
-import { holdUpStop } from '../../store/support/before-stop.ts'
+import { backedUp, holdUpStop } from '../../store/extension/hooks.ts'
 import { Lanes, type Lane, type LanesParts } from '../runtime/lanes.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { pause } from '../../store/support/surroundings.ts'
 import { followList } from '../actions/follow-list.ts'
 import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
-import { majorityOf, type Majority } from '../agree/paxos.ts'
+import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
 import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
@@ -51,8 +50,11 @@ export class Worker {
   readonly #changes: Changes
   /** A change comes here first, so that a hook which fails or hangs holds up no history. */
   readonly #lines: Lanes
-  /** The last item of a lane that has passed there. A read from it on meets few tombstones. */
-  readonly #recorded = new RecentMap<string, string>(16_384)
+  /**
+   * The last item of a lane that has passed there, so that the next read meets few tombstones. It
+   * counts only for the owners that were read: one that is back may bring earlier notes.
+   */
+  readonly #recorded = new RecentMap<string, { item: string; owners: string }>(16_384)
   /** Small notes as the feed has just shown them. The only server need not read those again. */
   readonly #fresh = new RecentMap<string, { found: Found; dueMs: number }>(fresh.notesMax)
   readonly #gathering = new Gathering()
@@ -85,6 +87,8 @@ export class Worker {
       changesIn: group => this.#lines.itemsIn(group) + this.#calls.itemsIn(group),
       isMine: item => this.#shards.isMine(item),
       add: item => this.#addChange(item),
+      lanesOfOthers: () => this.#waiting().filter(({ name }) => !this.#shards.isMine(name)),
+      release: lane => this.#release(lane),
       range: (list, options) => this.#range(list, options),
       lanes: run => this.#lanes(given, 1, run, () => true)
     })
@@ -246,6 +250,13 @@ export class Worker {
     return [...this.#lines.all.values(), ...this.#calls.all.values()]
   }
 
+  #release({ name, items }: Lane): boolean {
+    if (this.#stages.some(({ running }) => running.has(name))) return false
+    for (const item of items) this.#remove(item)
+    this.#recorded.take(name)
+    return true
+  }
+
   #awaitsCall(item: string): boolean {
     return this.#calls.all.get(laneOf(item))?.items.has(item) === true
   }
@@ -278,19 +289,22 @@ export class Worker {
   /** The feed comes from one server, which may have missed an earlier note. */
   async #recordUpTo(first: string): Promise<void> {
     const name = laneOf(first)
-    let from: KeyPart | undefined = firstOf([first, this.#recorded.get(name) ?? `${name}:`])
+    const owners = ownersThatAreUp(this.#parts.peer, queueOf(name)).join()
+    const last = this.#recorded.get(name)
+    let from: KeyPart | undefined =
+      last?.owners === owners ? firstOf([first, last.item]) : `${name}:`
     while (from !== undefined) {
       const read: RangeResult = await this.#range(queueOf(name), { from, to: `${first}!` })
       for (const entry of read.entries) await this.#recordOne(entry.itemText ?? '', entry)
       from = read.next
     }
+    this.#recorded.set(name, { item: first, owners })
   }
 
   async #recordOne(item: string, found: Found): Promise<void> {
     const [bytes] = found.values
     if (bytes === undefined || this.#awaitsCall(item)) return
     const hasHook = await this.#changes.record(item, bytes)
-    this.#recorded.set(laneOf(item), item)
     if (!hasHook) return this.#finish(item, found)
     const saved = backedUp(this.#parts.peer)
     if (saved !== undefined) this.#backedUp.set(item, saved)
@@ -333,8 +347,9 @@ export class Worker {
 
   #range(list: string, options: RangeOptions): Promise<RangeResult> {
     const { peer, signal } = this.#parts
-    const { owners } = peer.place([list, 'any'])
-    return peer.range(list, { ...allThatAreUp(peer, owners), ...page, ...options, signal })
+    const { read } = majorityOf(peer)
+    const r = Math.max(read.r, ownersThatAreUp(peer, list).length)
+    return peer.range(list, { ...read, r, ...page, ...options, signal })
   }
 
   /** The runs of one second share a read. */
@@ -350,13 +365,13 @@ export class Worker {
 }
 
 /** A coordinator that has crashed just after its commit is the only one that has the note. */
-function allThatAreUp(peer: Peer, owners: readonly string[]): Majority['read'] {
-  const { read } = majorityOf(peer)
-  const up = peer
+function ownersThatAreUp(peer: Peer, list: string): readonly string[] {
+  const { owners } = peer.place([list, 'any'])
+  return peer
     .members()
     .filter(
       ({ peerId, self, reachability }) =>
         owners.includes(peerId) && (self || reachability === 'reachable')
     )
-  return { ...read, r: Math.max(read.r, up.length) }
+    .map(({ peerId }) => peerId)
 }

@@ -2,17 +2,18 @@
  * The routes of a session, behind an application's login. `GET /` says who is logged in, and
  * `POST /tickets/PEER_ID` signs a ticket with that user's grants.
  */
+import { limitUserConnections } from './user-connections.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { islandGrantPrefix } from '../../dynamo/protocol/access/islands.ts'
+import { islandGrantPrefix } from '../../dynamo/core/members/island.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { islandModeOf } from '../../store/peer/operations/island-mode.ts'
+import { islandModeOf } from '../../store/extension/hooks.ts'
 import { areAllServersNew } from '../runtime/write-check.ts'
 import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { Refusal } from '../http/failures.ts'
-import { loggedIn } from '../http/login.ts'
+import { loggedIn, unavailable } from '../http/login.ts'
 import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
 import { mustBeOwnSite } from '../http/origins.ts'
 import { answering, preflight } from '../http/small-handler.ts'
@@ -68,8 +69,6 @@ export type InnerSessionHandler<Extra> = SessionHandler<Extra> & {
 export interface Signer {
   readonly issueTicket: (key: string, options: TicketOptions) => string
   readonly authorityOf: (key: string) => string
-  /** From now on, the peer admits only so many devices of one user at a time. */
-  readonly limitUserConnections?: (peer: Peer, connectionsMax: number) => void
 }
 
 const METHODS = 'GET, POST'
@@ -78,7 +77,7 @@ const hourMs = 3_600_000
 const attemptsMax = 3
 
 export function sessionHandlerOn<Extra>(
-  { issueTicket, authorityOf, limitUserConnections }: Signer,
+  { issueTicket, authorityOf }: Signer,
   options: SessionHandlerOptions<Extra>
 ): SessionHandler<Extra> {
   const shared = ['login', 'path', 'origins', 'onError']
@@ -93,11 +92,14 @@ export function sessionHandlerOn<Extra>(
   const { peer, key } = options
   const authority = authorityOf(key)
   const devices = new TicketedDevices(peer, lifetimeMs, devicesMax ?? devicesOfUser.most)
-  limitUserConnections?.(peer, devicesMax ?? devicesOfUser.connected)
+  limitUserConnections(peer, devicesMax ?? devicesOfUser.connected)
 
   let isErased: ((user: string) => Promise<boolean>) | undefined
 
-  async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+  const login = (request: Request, extra: Extra): Promise<HttpLogin | undefined> =>
+    askLogin(request, extra).catch(unavailable)
+
+  async function askLogin(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
     if (islandModeOf(peer).state === 'expired')
       throw new Refusal(
         503,

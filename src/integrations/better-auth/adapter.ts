@@ -3,8 +3,7 @@ import type { BetterAuthOptions } from 'better-auth'
 import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
-import type { Live } from '../../store/support/live.ts'
+import { backedUp, islandModeOf } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
@@ -16,14 +15,12 @@ import { checkedName, defaultName, listOf } from './store.ts'
 import { Tables } from './tables.ts'
 import { mustBeSupported, runningVersion } from './version.ts'
 
-/** What the adapter needs of a back end. The result of `startServer` has all of it. */
+/** What the adapter needs of a back end. The result of `startServer` has both. */
 export interface AccountsServer {
   /** The app server's own peer. */
   readonly peer: Peer
   /** Called with the user's id when one of her logins has ended, so that its open pages stop too. */
   readonly renew?: ((user: string) => Promise<void>) | undefined
-  /** While this says `'island'`, logins are read from the machine's own replica. */
-  readonly island?: Live<string> | undefined
 }
 
 /** The options of `dynameshAdapter`. */
@@ -50,7 +47,7 @@ export function dynameshAdapter(
   server: AccountsServer,
   options?: AccountsOptions
 ): (authOptions: BetterAuthOptions) => DBAdapter {
-  const { peer, renew, island } = Object(server) as Partial<AccountsServer>
+  const { peer, renew } = Object(server) as Partial<AccountsServer>
   if (typeof peer?.range !== 'function')
     throw new StoreError(
       'ERR_OPTIONS',
@@ -84,7 +81,7 @@ export function dynameshAdapter(
       const saved = (): Promise<void> | undefined =>
         queries.isTransaction ? undefined : backedUp(peer)
       const reader = (): Queries =>
-        island?.snapshot() === 'island' && !queries.isTransaction ? local : queries
+        islandModeOf(peer).state === 'island' && !queries.isTransaction ? local : queries
       const adapter = callsOf({ tables, queries, reader, beforeWrite, saved })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }

@@ -1,13 +1,13 @@
 /** The box, in a process of its own. It serves the page, and tells its parent of each hook call. */
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:https'
-import { startMachine, type MachineOptions } from '../../setup/restaurant/machine.ts'
+import { printError, startMachine, type MachineOptions } from '../../setup/restaurant/machine.ts'
 
 const [port = '', options = ''] = process.argv.slice(2)
 const { mesh } = await startMachine(
   {
     ...(JSON.parse(options) as MachineOptions),
-    onError: error => console.error(`    onError: ${String(error)}`)
+    onError: printError
   },
   change => process.send?.(change)
 )

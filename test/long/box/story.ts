@@ -19,7 +19,12 @@ import { createKey } from '../../../src/entry/server.ts'
 import { historyOf } from '../../../src/entry/teams.ts'
 import { ensureBrowser } from '../../setup/browser.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { hireStaff, startMachine, type MachineOptions } from '../../setup/restaurant/machine.ts'
+import {
+  hireStaff,
+  printError,
+  startMachine,
+  type MachineOptions
+} from '../../setup/restaurant/machine.ts'
 import { newOrder, team } from '../../setup/restaurant/model.ts'
 import { poll } from '../../setup/scrape.ts'
 import { smallS3 } from '../../setup/small-s3.ts'
@@ -98,8 +103,9 @@ async function startBox(): Promise<ChildProcess> {
 }
 
 async function startCloud(port: number, options: Partial<MachineOptions>) {
-  const machine = await startMachine({ data: `/run/${port}`, session, ...options }, change =>
-    hooked.add(change)
+  const machine = await startMachine(
+    { data: `/run/${port}`, session, onError: printError, ...options },
+    change => hooked.add(change)
   )
   machine.mesh.attach(createServer().listen(port, serverIp))
   return machine
@@ -188,8 +194,10 @@ setUplink(true)
 const backAtMs = performance.now()
 passed(`the uplink was cut for ${secondsSince(cutAtMs)}`)
 const isBenOut = async () => (await on('ben', it => it.read('order 1'))) === 'ERR_FORBIDDEN'
-await poll('Ben loses his access', isBenOut, 20_000)
+const isBenAway = () => on('ben', it => it.session.peer.status().connections.length === 0)
+await poll('Ben loses his access', async () => (await isBenAway()) || isBenOut(), 20_000)
 passed(`the removed waiter is out ${secondsSince(backAtMs)} after the link's return`)
+await poll('a ticket without the team for Ben', isBenOut)
 await cook(await order('ada'))
 await poll('the order from the cloud', () => on('cyd', it => it.shown('delivery') !== undefined))
 for (const user of ['ada', 'cyd'])

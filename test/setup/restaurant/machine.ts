@@ -43,6 +43,12 @@ export async function startMachine(
   return { mesh, auth, ...collectionsOf(mesh.peer, model).team(team) }
 }
 
+/** One line for each error, of which an outage brings many. */
+export function printError(failure: unknown): void {
+  const { error = failure } = failure as { error?: unknown }
+  console.error(`    onError: ${String(error)}`)
+}
+
 /** Founds the team, and gives the cookie of each member. */
 export async function hireStaff({ mesh, auth }: Awaited<ReturnType<typeof startMachine>>) {
   const cookies = new Map<string, string>()

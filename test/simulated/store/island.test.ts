@@ -1,7 +1,7 @@
 /** The lease of a server in island mode, and the tickets that it issues. */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
-import { islandGrantPrefix } from '../../../src/dynamo/protocol/access/islands.ts'
+import { islandGrantPrefix } from '../../../src/dynamo/core/members/island.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { allowIslandMode } from '../../../src/store/peer/operations/island-mode.ts'
 import { guardedCluster, own } from '../authority.ts'

@@ -12,19 +12,12 @@ import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { cutoffGraceMs } from '../../core/limits.ts'
 import { termsOf, type TicketTerms } from '../../core/members/ticket.ts'
-import { presencePrefix } from '../../core/room-key.ts'
+import { islandGrantPrefix, type IslandMode } from '../../core/members/island.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { islandsSince, type WireVersions } from '../wire/versions.ts'
 import type { Gate, GateParts } from './gate.ts'
 
-/** `expired` is a server that is still cut off, and whose replica is too old to decide on access. */
-export type IslandMode =
-  | { readonly state: 'connected' | 'expired'; readonly id?: undefined }
-  | { readonly state: 'island'; readonly id: string }
-
-/** A ticket names its island by a grant for a room, which opens no key, and which every release reads. */
-export const islandGrantPrefix = (id: string): string => `${presencePrefix}@island:${id}`
 const anyIsland = encodeUtf8(islandGrantPrefix(''))
 
 interface IslandsParts extends GateParts {

@@ -7,13 +7,13 @@
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import type { IslandMode } from '../../../dynamo/protocol/access/islands.ts'
+import type { IslandMode } from '../../../dynamo/core/members/island.ts'
 import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
 import type { Peer } from '../../api/peer.ts'
 import { firstIntact } from '../../engine/disk/intact-rows.ts'
 import { pause } from '../../engine/runtime/wait.ts'
 import { cell, type Cell, type Live } from '../../support/live.ts'
-import { isDirect, runOf } from '../service/direct-link.ts'
+import { runOf } from '../service/direct-link.ts'
 import { ReplicaAge, replicaAgeKey } from './replica-age.ts'
 
 export type IslandState = IslandMode['state']
@@ -30,10 +30,6 @@ const warnings = {
     'islandMs has no effect: the cluster has more machines than replicas, so this machine lacks ' +
     'some keys. Take a machine out of the cluster.'
 } as const
-
-export function islandModeOf(peer: Peer): IslandMode {
-  return isDirect(peer) ? runOf(peer).ringPeer.islands.mode : { state: 'connected' }
-}
 
 /** Lasts until the peer stops. A server without a lease gets a moment to take its first one. */
 export async function allowIslandMode(peer: Peer, leaseMs: number): Promise<Live<IslandState>> {

@@ -10,7 +10,7 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { rowCodec, uint } from '../../../dynamo/protocol/wire/fields.ts'
 
-export const replicaAgeKey: Uint8Array = metaKey('replica-age')
+export const replicaAgeKey: Uint8Array = metaKey('replica-age/1')
 const ageRow = rowCodec('the age of a replica', { ageMs: uint(1), wallMs: uint(2) })
 
 /** A hardware clock counts whole seconds, and drifts from the system's. */

@@ -138,6 +138,24 @@ test('without islandMs, a first login in an outage gets 503, and nobody is blame
   expect([status, errors, mesh.island]).toEqual([503, [], undefined])
 })
 
+test('without islandMs, so does a login whose account is in the store', async () => {
+  const files = { storage: folderStorage(await temporaryFolder()) }
+  async function machine(own: Partial<MachineOptions>) {
+    const options = { key, files, peer: quiet, onError() {}, data: await temporaryFolder(), ...own }
+    const started = await startMachine(options, () => {})
+    onTestFinished(() => started.mesh.peer.stop().then(started.mesh.stop))
+    return started
+  }
+  const [cloud, port] = [await machine({ startAnew: true }), await listening()]
+  const headers = { cookie: (await hireStaff(cloud)).get('ada') ?? '' }
+  cloud.mesh.attach(port.server)
+  const { mesh } = await machine({ machines: [port.url] })
+  await cloud.mesh.stop()
+  expect(
+    (await mesh.handle(new Request('http://localhost/mesh/session', { headers }))).status
+  ).toBe(503)
+})
+
 test.each([
   [60_000, 0, 'name at most 3 machines'],
   [60_000, 4, 'name at most 3 machines'],

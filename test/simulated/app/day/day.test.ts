@@ -1,6 +1,6 @@
 /** A few days. `npm run long -- day` runs more. */
 import { expect, test } from 'vitest'
-import { sample } from '../../../setup/sample.ts'
+import { long, sample } from '../../../setup/sample.ts'
 import { runDay } from './day.ts'
 import {
   firstSeedWithBox,
@@ -64,10 +64,26 @@ test('a box serves its site without the uplink, and a removed member only until 
   expect(counts['box: a removed member is served within the bound']).toBeGreaterThan(0)
 })
 
-test('a box ends stale rights after islandMs, across a restart and a clock that is set back', async () => {
-  const { problems, counts } = await runDay(firstSeedWithBox + 3)
-  expect(problems).toEqual([])
-  expect(counts['box: a removed member is served within the bound']).toBeGreaterThan(0)
+test(
+  'a box ends stale rights after islandMs, across a restart and a clock that is set back',
+  long,
+  async () => {
+    const { problems, counts } = await runDay(firstSeedWithBox + 3)
+    expect(problems).toEqual([])
+    expect(counts['box: a removed member is served within the bound']).toBeGreaterThan(0)
+  }
+)
+
+test(
+  'the hooks of a box that is back keep their order, behind later ones of the cloud',
+  long,
+  async () => {
+    expect((await runDay(40_000_005)).problems).toEqual([])
+  }
+)
+
+test("back ends that are full of each other's changes go on", long, async () => {
+  expect((await runDay(40_000_010)).problems).toEqual([])
 })
 
 test('a file that a restore has lost is sent again, though its grant comes back only later', async () => {
