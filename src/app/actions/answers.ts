@@ -5,10 +5,11 @@
  * order. If the action stopped waiting with its answer, the screen could fall back to the old value
  * for a moment. So the tab first reads those entries, which brings their live values up to date.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
 import { actionsName, answersGroup } from '../../store/support/action-keys.ts'
-import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
@@ -156,7 +157,7 @@ export class Answers {
         return void (await peer.get(key, majorityOf(peer).read))
       } catch (error) {
         if (!isStoreError(error) || !error.retryable) return
-        await pause(surroundings, backoffMs(surroundings, failures, backoff), signal)
+        await pause(surroundings, jitteredBackoffMs(surroundings, failures, backoff), signal)
       }
     }
   }

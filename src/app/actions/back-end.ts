@@ -13,9 +13,10 @@ import {
   stuckList
 } from '../../store/support/action-keys.ts'
 import { holdUpStop } from '../../store/support/before-stop.ts'
+import { pause } from '../../store/support/pause.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { Sender } from './attempt.ts'
 import type { ActionDefinition } from './definition.ts'

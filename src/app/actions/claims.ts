@@ -12,6 +12,7 @@
  * The right to release one holder's claim is a claim itself. Otherwise two actions could cancel one
  * booking, and the slower one would erase the next booking.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -23,7 +24,7 @@ import {
   keptClaimsKey,
   releaseKey
 } from '../../store/support/action-keys.ts'
-import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
@@ -101,7 +102,7 @@ export class Claims {
       if (kept !== undefined) return (anyJson.decode(kept) as readonly string[]).includes(claim)
       const { values: answers } = await peer.get([answersList(sender), id], options)
       if (answers.length > 0 || surroundings.monotonicMs() >= untilMs) break
-      await pause(surroundings, backoffMs(surroundings, look, polling), signal)
+      await pause(surroundings, jitteredBackoffMs(surroundings, look, polling), signal)
     }
     // A holder that is still undecided is refused, or it could be accepted with a claim it has
     // lost.

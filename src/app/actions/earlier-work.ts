@@ -7,7 +7,8 @@ import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { teamsActionName } from '../../store/support/action-keys.ts'
 import { awaited } from '../../store/support/awaited.ts'
-import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 import type { StoredAction } from './stored.ts'
 
 /** How long `send` waits for a part of the app's own, whose work may need the network. */

@@ -14,7 +14,8 @@ import {
   stepKey,
   stuckList
 } from '../../store/support/action-keys.ts'
-import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'

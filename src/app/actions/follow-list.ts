@@ -1,6 +1,6 @@
 /** Follows a list for a back end, through all failures. */
 import type { ListChanges } from '../../store/api/changes.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import type { ProposerParts } from '../agree/paxos.ts'
 import type { ActionFailure } from './types.ts'
 

@@ -5,12 +5,13 @@
  * that it is about to run to a list that all back ends follow, and deletes the copy when they are
  * answered. Whoever finds a copy completes it.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { actionsBytesMax } from '../../dynamo/core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { begunList } from '../../store/support/action-keys.ts'
-import { backoffMs, pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { ActionRun, runnerLeftMs, type WrittenAnswer } from './action-run.ts'
 import type { History, RunParts, Sender } from './attempt.ts'
@@ -121,7 +122,7 @@ export class SenderQueue {
         await this.#report(error)
         // Back ends that take turns at a stuck action do not each begin with short pauses.
         const failures = Math.max(this.failures, this.#running?.attempts ?? 0)
-        await this.#rest(backoffMs(surroundings, failures, backoff))
+        await this.#rest(jitteredBackoffMs(surroundings, failures, backoff))
       }
     }
   }

@@ -6,13 +6,15 @@
  * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
  * latter, with its lineage (`ballots.ts`). Siblings merge by keeping the highest of each.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { agreeRoundsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
 import type { Context, KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
-import { backoffMs, pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
@@ -103,7 +105,8 @@ export class Paxos<Value> {
   ): Promise<Next> {
     const { surroundings, signal } = this.#parts
     for (let round = 1; round <= agreeRoundsMax; round++) {
-      if (round > 1) await pause(surroundings, backoffMs(surroundings, round - 1, backoff), signal)
+      if (round > 1)
+        await pause(surroundings, jitteredBackoffMs(surroundings, round - 1, backoff), signal)
       const prepared = await (this.#prepared ?? this.#prepare())
       this.#prepared = undefined
       if (prepared === undefined) continue

@@ -1,7 +1,7 @@
 /** The option `derived` of a back end, which takes the groups of a derivation from the model. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { CollectionChanges } from '../../store/api/changes.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { ProposerParts } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'

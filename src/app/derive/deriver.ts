@@ -5,10 +5,12 @@
  * It does not pass each change on. Two back ends that did so would overtake each other, and the
  * older row could stay for ever. Here a wrong row is one more difference, and is mended.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { backoffMs, pause, type Surroundings } from '../../store/support/surroundings.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 import { rowsByGroup, wrongRows, type SourceName } from './given-rows.ts'
 import { ListCopies, ownList } from './list-copies.ts'
 import { unreadable, type CopyParts, type ListCopy } from './list-copy.ts'
@@ -265,11 +267,14 @@ export class Deriver<Source, Value, Group> implements Derivation {
     }
     doubt.isWriting = false
     if (signal.aborted) return
-    doubt.cancelWait = surroundings.schedule(backoffMs(surroundings, doubt.writes, backoff), () => {
-      doubt.cancelWait = undefined
-      this.#due.add(doubt)
-      this.#work()
-    })
+    doubt.cancelWait = surroundings.schedule(
+      jitteredBackoffMs(surroundings, doubt.writes, backoff),
+      () => {
+        doubt.cancelWait = undefined
+        this.#due.add(doubt)
+        this.#work()
+      }
+    )
     this.#due.add(doubt)
   }
 

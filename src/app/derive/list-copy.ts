@@ -2,7 +2,8 @@
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Collection } from '../../store/api/collections.ts'
-import { pause, type Surroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 
 /** Stands for a value that cannot be decoded. */

@@ -7,7 +7,9 @@
  * first one that is there, if that is also done after each upload. A file whose answer was lost may
  * have arrived long before the device heard of it, so the search goes on past such a file.
  */
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { Deletions } from './deletions.ts'
 import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './device.ts'
 import type { KnownRows } from './known-rows.ts'
@@ -79,7 +81,7 @@ export class Review {
       const { signal } = (this.#woken = new AbortController())
       this.#attemptsLeft -= 1
       if ((await this.once()) && !signal.aborted) break
-      await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+      await pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
     }
     this.#woken = undefined
   }

@@ -1,6 +1,8 @@
 /** Sends the unsent uploads, copies and deletes, oldest first and one at a time, in one tab. */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { until } from '../../store/support/live.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
@@ -266,5 +268,5 @@ export function unsentOf(rows: readonly Row[]): Row[] {
 
 /** Waits after the failure with this number, from 1. */
 export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
-  return pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+  return pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
 }

@@ -4,7 +4,8 @@
  * not depend on the lock: the storage takes each file once, whoever sends it.
  */
 import type { Channel, Origin } from '../../dynamo/ports/origin.ts'
-import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 
 const askEveryMs = 1000
 /** Questions are counted, and not seconds, because the tab that asks may be frozen meanwhile. */

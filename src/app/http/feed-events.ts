@@ -7,6 +7,8 @@
  */
 import type { ListChanges } from '../../store/api/changes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { smallBytesMax } from './accounts.ts'
 import type { Call } from './call.ts'
 import { bytesIn, jsonObject } from './json-bytes.ts'
@@ -77,7 +79,7 @@ export class FeedEvents {
     this.#reserves = !this.#isCurrent && (this.#reserves || !call.isSmall())
     call.hold(0)
     while (this.#reserves && !this.#holds(reservedBytes) && !this.#ended.aborted)
-      await new Promise(resolve => setTimeout(resolve, roomCheckMs))
+      await pause(realSurroundings, roomCheckMs)
     if (!this.#isCurrent) return call.inTurn(async () => this.#eventOf(await this.#read()))
     const page = await this.#read()
     if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)

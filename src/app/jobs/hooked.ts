@@ -5,7 +5,7 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { noteWrites } from '../../store/peer/operations/write-check.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { trackAuthors } from '../../store/support/write-author.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'

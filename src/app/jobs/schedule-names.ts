@@ -2,7 +2,7 @@
  * Which schedules the app has. A run that an outage has missed is made up, and a run from the time
  * when the app lacked the schedule is not. To tell them apart, each start leaves the names behind.
  */
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { anyJson } from '../actions/stored.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { Schedule } from './schedules.ts'

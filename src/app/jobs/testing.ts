@@ -1,7 +1,8 @@
 /** The background work of `testApp`, which a test can wait for, and whose clock it can move. */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { startBackground, type BackgroundParts } from './background.ts'
 import type { Declared } from './declarations.ts'
 import type { Jobs } from './types.ts'

@@ -2,9 +2,11 @@
  * Takes the invitations that a restore has ended out of the teams' lists, so that no admin's page
  * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
+import { pause } from '../../store/support/pause.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { Worker } from '../runtime/left-work.ts'
 import { forEach, type Memberships } from './memberships.ts'
 import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
@@ -26,7 +28,7 @@ export async function settleRestoredLinks(
       const isOutage = isStoreError(error) && ['QuorumError', 'ClosedError'].includes(error.class)
       if (!isOutage && !signal.aborted) onError(error)
     }
-    await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+    await pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
   }
 }
 

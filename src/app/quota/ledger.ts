@@ -2,8 +2,10 @@
  * The count of each account. A check cannot wait for a read, so a server follows all rows. It adds
  * its own writes at once, and saves them a moment later.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { randomDigits } from '../model/ids.ts'
 import type { Worker } from '../runtime/left-work.ts'
 import { partsOfAccount, type AccountName } from './accounts.ts'
@@ -191,7 +193,11 @@ export class Ledger {
         return
       } catch (error) {
         onError(error)
-        await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+        await pause(
+          realSurroundings,
+          jitteredBackoffMs(realSurroundings, failures, backoff),
+          signal
+        )
       }
   }
 

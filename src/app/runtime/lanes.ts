@@ -2,7 +2,8 @@
  * The loop that works off stored work. The items of one *lane* run one after the other, and lanes
  * run side by side, so a lane that keeps failing holds up no other.
  */
-import { backoffMs, type Surroundings } from '../../store/support/surroundings.ts'
+import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
 
 export interface Lane {
   readonly name: string
@@ -18,7 +19,7 @@ export interface LanesParts {
   /** Runs at a time in each group. So a silent mail server takes no turn from a webhook. */
   readonly atOnce: number
   readonly groupOf?: (lane: string) => string
-  readonly backoff: { readonly firstMs: number; readonly longestMs: number }
+  readonly backoff: Backoff
   /** The least rest after this error of `run`, however short the backoff still is. */
   readonly restMsAfter?: (error: unknown) => number
   /** A lane that may not run waits for `lookAgain`. */
@@ -191,7 +192,7 @@ export class Lanes {
       if (!signal.aborted) onError(error)
       if (lane.news === 'hurry') return 0
       return Math.max(
-        backoffMs(surroundings, lane.failures, backoff),
+        jitteredBackoffMs(surroundings, lane.failures, backoff),
         Math.min(this.failing * repeatEveryMs, restMsMax),
         restMsAfter?.(error) ?? 0
       )

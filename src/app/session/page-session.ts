@@ -1,7 +1,8 @@
 /** The session of whoever is logged in, for as long as a page lives. It follows logins in all tabs. */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { cell, until, type Cell, type Live } from '../../store/support/live.ts'
-import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import { LoginMemory } from './login-memory.ts'
 import { pauseAfter } from './session.ts'

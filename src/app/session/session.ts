@@ -1,4 +1,5 @@
 /** Opens the peer, the actions and the files of whoever is logged in, and signs that user out. */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ForgetResult } from '../../store/api/device.ts'
 import { usersOfPeers } from '../../store/api/first-value.ts'
@@ -7,7 +8,8 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
 import { failureListeners } from '../files/remote.ts'
@@ -29,7 +31,7 @@ export interface Openers {
 
 /** Waits after the failure with this number, from 1, before the app server is asked again. */
 export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
-  const waitMs = backoffMs(realSurroundings, failures, { firstMs: 1000, longestMs: 5000 })
+  const waitMs = jitteredBackoffMs(realSurroundings, failures, { firstMs: 1000, longestMs: 5000 })
   return pause(realSurroundings, waitMs, signal)
 }
 

@@ -2,12 +2,13 @@
  * The key of one row. It changes by the Paxos of `agree`, with two additions (see `README.md`):
  * an agreed state is marked, so that one `get` reads it, and the key of a removed row is deleted.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
+import { pause } from '../../store/support/pause.ts'
 import { accountRemovalMark } from '../../store/support/removal-keys.ts'
-import { backoffMs, pause } from '../../store/support/surroundings.ts'
 import { takenOf } from '../../app/agree/agree.ts'
 import { compare, includes, type Ballot } from '../../app/agree/ballots.ts'
 import {
@@ -99,7 +100,7 @@ export class Register {
   async giveWay(): Promise<void> {
     const { surroundings } = this.#store
     for (let look = 1; look <= looks.most && !isQuiet((await this.#read()).state); look++)
-      await pause(surroundings, backoffMs(surroundings, look, looks), new AbortController().signal)
+      await pause(surroundings, jitteredBackoffMs(surroundings, look, looks))
   }
 
   change(change: Change): Promise<Changed> {

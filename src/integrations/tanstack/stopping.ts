@@ -5,6 +5,8 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../store/support/action-keys.ts'
 import { holdUpStop, type BeforeStop } from '../../store/support/before-stop.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 
 const checkEveryMs = 100
 
@@ -34,7 +36,7 @@ async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]
     const left = unsent.filter(({ id, state }) => state === 'waiting' && due.has(id)).length
     if (left < before) [before, quietMs] = [left, 0]
     if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
-    await new Promise(resolve => setTimeout(resolve, checkEveryMs))
+    await pause(realSurroundings, checkEveryMs)
     unsent = await writesOf(peer)
   }
   const writes = unsent.filter(({ state }) => state !== 'held').length

@@ -10,7 +10,7 @@ import { compareBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import type { ContextInput } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { hasCode } from './failures.ts'
 import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
 import { retryMs, type DocParts } from './parts.ts'
@@ -237,7 +237,7 @@ export class Compactor {
       if (unsent === undefined) return true
       if (unsent.state === 'refused' || (signal.aborted && looksLeft-- === 0)) return false
       await (signal.aborted
-        ? pause(surroundings, waitMs.shortest, new AbortController().signal)
+        ? pause(surroundings, waitMs.shortest)
         : pause(surroundings, retryMs, signal))
     }
   }

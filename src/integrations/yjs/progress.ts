@@ -1,7 +1,7 @@
 /** Follows the writes of a document from the outbox to the servers. */
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import type { DocParts } from './parts.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 

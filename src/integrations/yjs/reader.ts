@@ -4,11 +4,12 @@
  * they come from the disk while the device is offline, and have its unsent edits.
  */
 import { applyUpdate, getState, transact } from 'yjs'
+import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeChange, Source, WatchChange } from '../../store/api/requests.ts'
-import { pause } from '../../store/support/surroundings.ts'
+import { pause } from '../../store/support/pause.ts'
 import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
 import { clocksOf } from './gaps.ts'
@@ -262,14 +263,15 @@ export class Reader {
     }
     this.#isAsking = true
     for (
-      let waitMs = 50;
+      let attempt = 1;
       !this.isLoaded && !signal.aborted && peer.status().state !== 'stopped';
-      waitMs = Math.min(2 * waitMs, retryMs)
+      attempt++
     ) {
       const answers = await Promise.all([
         hasAllThereIs('key', async () => peer.get(key, { signal })),
         hasAllThereIs('log', async () => peer.range(log, { limit: 1, signal }))
       ])
+      const waitMs = backoffMs(attempt, { firstMs: 50, longestMs: retryMs })
       if (answers.includes(false)) await pause(surroundings, waitMs, signal)
       else this.#setLoaded()
     }

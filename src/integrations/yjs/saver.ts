@@ -6,6 +6,7 @@
  * key for a few words. Offline an item takes much more, because the outbox folds the unsent writes
  * of one key into one.
  */
+import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
@@ -22,7 +23,7 @@ const itemBytesMax = { online: 512, offline: 4096 } as const
  * long for that, and then gets a new item.
  */
 const contextWaitMs = 25
-const retryMsMax = 16_000
+const backoff = { firstMs: retryMs, longestMs: 16_000 }
 
 export interface Put {
   readonly key: Uint8Array
@@ -54,7 +55,7 @@ export class Saver {
   /** The edits that wait for its context. */
   #edits: Uint8Array[] = []
   #cancelWait: (() => void) | undefined
-  #retryMs = retryMs
+  #retries = 0
   #cancelRetry: (() => void) | undefined
 
   constructor(parts: DocParts, events: SaverEvents) {
@@ -157,7 +158,7 @@ export class Saver {
     }
     this.#underWay.delete(put)
     if (this.#failed.size === 0) {
-      this.#retryMs = retryMs
+      this.#retries = 0
       failures.passed('saving')
     }
     this.#ended(put, undefined)
@@ -171,8 +172,8 @@ export class Saver {
     this.#underWay.delete(put)
     this.#failed.add(put)
     if (this.#cancelRetry === undefined && !signal.aborted && !hasCode(cause, 'ERR_CLOSED')) {
-      this.#cancelRetry = surroundings.schedule(this.#retryMs, () => this.retry())
-      this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax)
+      const delayMs = backoffMs(++this.#retries, backoff)
+      this.#cancelRetry = surroundings.schedule(delayMs, () => this.retry())
     }
     this.#ended(put, failures.began('saving', cause))
     return undefined

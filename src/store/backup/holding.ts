@@ -4,7 +4,7 @@
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
-import { pause } from '../engine/runtime/wait.ts'
+import { pause } from '../support/pause.ts'
 import { names, pieceName, type PieceHead } from './format.ts'
 import { lastPieceOf, streamsIn, type Listed } from './listing.ts'
 import type { Note } from './note.ts'

@@ -1,4 +1,5 @@
 /** The slow work on a stream that a server holds: bases, merges, pruning, and verification. */
+import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamLogBytesMax } from '../../dynamo/core/limits.ts'
 import type { Storage } from '../../dynamo/ports/storage.ts'
@@ -118,10 +119,12 @@ export class Upkeep {
       else if (await this.#attempt(work)) failures[work] = 0
       else {
         if (work !== 'pruning') this.#answer([...this.#demands], false)
-        const retryMs = times.takeoverMs * takeoverShares.retry * 2 ** failures[work]++
-        if (work === 'base') await this.#alarm.sleep(Math.min(retryMs, hourMs / 6))
-        else if (work === 'pruning')
-          this.#dueMs.pruning = claimant.clock.monotonicMs() + Math.min(retryMs, hourMs)
+        const retryMs = backoffMs(++failures[work], {
+          firstMs: times.takeoverMs * takeoverShares.retry,
+          longestMs: work === 'base' ? hourMs / 6 : hourMs
+        })
+        if (work === 'base') await this.#alarm.sleep(retryMs)
+        else if (work === 'pruning') this.#dueMs.pruning = claimant.clock.monotonicMs() + retryMs
       }
     }
     this.#answer([...this.#demands], false)
@@ -188,7 +191,8 @@ export class Upkeep {
     const { claimant, storage, sender, files, signal } = this.#parts
     const { sealed, clock } = claimant
     // A bucket that loses each base at once must not get one after the other.
-    if (this.#losses > 1) await this.#alarm.sleep(Math.min(1000 * 2 ** this.#losses, hourMs / 6))
+    if (this.#losses > 1)
+      await this.#alarm.sleep(backoffMs(this.#losses, { firstMs: 2000, longestMs: hourMs / 6 }))
     const gaps = this.#gaps
     await this.note(sender.tip.last)
     const fileRows = (await files?.all(sender.tip.id)) ?? []

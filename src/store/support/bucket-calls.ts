@@ -1,7 +1,9 @@
 /** The deadlines, the retries and the concurrency of all calls to a bucket or to a backup folder. */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { pause } from './pause.ts'
 import { Slots } from './slots.ts'
-import { backoffMs, pause, realSurroundings, type Surroundings } from './surroundings.ts'
+import { realSurroundings, type Surroundings } from './surroundings.ts'
 
 export interface Attempt {
   /** Aborts at the deadline. */
@@ -72,8 +74,8 @@ export class BucketCalls {
       } catch (error) {
         if (!isTransient(error) || number === deadlineFactors.length) throw error
         const backoff = backoffs[error.details['transient'] as keyof typeof backoffs]
-        const pauseMs = backoffMs(this.#surroundings, number, backoff)
-        await pause(this.#surroundings, pauseMs, new AbortController().signal)
+        const pauseMs = jitteredBackoffMs(this.#surroundings, number, backoff)
+        await pause(this.#surroundings, pauseMs)
       }
     }
     throw closedError()

@@ -1,7 +1,8 @@
 /**
- * Capped exponential backoff. Jitter keeps peers that lost the same relay from reconnecting in
+ * The backoffs for dialling. Jitter keeps peers that lost the same relay from reconnecting in
  * step.
  */
+import { backoffMs as exactBackoffMs } from '../../../dynamo/core/backoff.ts'
 
 export interface Backoff {
   readonly firstMs: number
@@ -27,6 +28,6 @@ export const refusedBackoff: Backoff = { firstMs: 10_000, mostMs: 300_000 }
  * within 50 %..150 %.
  */
 export function backoffMs(backoff: Backoff, failures: number, fraction: number): number {
-  const exponent = Math.min(Math.max(failures - 1, 0), 30)
-  return Math.min(backoff.firstMs * 2 ** exponent, backoff.mostMs) * (0.5 + fraction)
+  const { firstMs, mostMs: longestMs } = backoff
+  return exactBackoffMs(Math.max(failures, 1), { firstMs, longestMs }) * (0.5 + fraction)
 }

@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
 import { secretVariable } from '../../access/secrets.ts'
 import { stopMessage, type ParentMessage } from '../../shell/terminal/terminal.ts'
@@ -22,7 +23,7 @@ const stopWaitMs = 10_000
  * Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than
  * `last`.
  */
-const restartWaitMs = { first: 500, last: 30_000 } as const
+const restartBackoff = { firstMs: 500, longestMs: 30_000 } as const
 /** Attempts with new ports when a peer finds its port taken at startup. */
 const portAttempts = 3
 
@@ -153,8 +154,8 @@ export class EdgeProcess {
 
   #died(how: string): void {
     if (this.#isStopping) return
-    if (Date.now() - this.#readyAtMs > restartWaitMs.last) this.#deaths = 0
-    const waitMs = Math.min(restartWaitMs.last, restartWaitMs.first * 2 ** this.#deaths++)
+    if (Date.now() - this.#readyAtMs > restartBackoff.longestMs) this.#deaths = 0
+    const waitMs = backoffMs(++this.#deaths, restartBackoff)
     this.#surroundings.note(
       `${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`
     )

@@ -7,7 +7,7 @@ import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'
 import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
 import { renewed } from '../../../dynamo/protocol/replica/buried-writes.ts'
 import type { Grave, KeyCopy, Revocation } from '../../../dynamo/protocol/wire/messages.ts'
-import { pause } from '../runtime/wait.ts'
+import { pause } from '../../support/pause.ts'
 import type { MemberRun } from './run.ts'
 
 const lookEveryMs = 20

@@ -5,8 +5,8 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'
 import { ownersOf } from '../../../dynamo/protocol/partition/routing.ts'
+import { pause } from '../../support/pause.ts'
 import type { MemberRun, Run } from './run.ts'
-import { pause } from '../runtime/wait.ts'
 import {
   isDeleted,
   mergeRecords,

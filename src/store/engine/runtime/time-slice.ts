@@ -1,6 +1,6 @@
 /** Cuts long work into slices of time, so that a page can draw and take input between them. */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
-import { pause } from './wait.ts'
+import { pause } from '../../support/pause.ts'
 
 const sliceMs = 12
 /** {@link TimeSlice.isOverAfterRow} reads the clock after this much work. */

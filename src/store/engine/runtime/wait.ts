@@ -6,10 +6,6 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 type Timers = Pick<Clock, 'schedule'>
 
-export function pause(clock: Timers, ms: number): Promise<void> {
-  return new Promise(resolve => void clock.schedule(ms, resolve))
-}
-
 /**
  * Waits until `begin` calls one of the two functions that it gets. Resolves with `undefined` if
  * that has not happened after `timeoutMs`. `begin` runs at once, and may keep the functions for

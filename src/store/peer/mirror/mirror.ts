@@ -5,7 +5,7 @@
 import { toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { Context } from '../../api/keys.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
-import { pause } from '../../engine/runtime/wait.ts'
+import { pause } from '../../support/pause.ts'
 import type { Link } from '../service/link.ts'
 import type { RangeState } from '../../sync/watch/patches.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'

@@ -50,12 +50,12 @@ export async function inspect(
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
     if (reply === undefined || reply === 'silent') break
-    await pause(parts, signal)
+    await pauseBeforeRetry(parts, signal)
   }
   return undefined
 }
 
-export async function pause(parts: Run, signal: AbortSignal): Promise<void> {
+export async function pauseBeforeRetry(parts: Run, signal: AbortSignal): Promise<void> {
   await unlessAborted(parts, pauseMs, signal, () => undefined)
 }
 

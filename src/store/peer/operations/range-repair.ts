@@ -6,7 +6,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import { inspect, pause } from './inspect.ts'
+import { inspect, pauseBeforeRetry } from './inspect.ts'
 import { runOf } from '../service/direct-link.ts'
 
 const batchPartitions = 32
@@ -116,7 +116,7 @@ class RangeRepair {
     ) {
       if (stalled >= repliesMax.stalled || replies >= repliesMax.all)
         return void this.#unfinished.add(taker)
-      if (stalled > 0) await pause(this.#parts, this.#signal)
+      if (stalled > 0) await pauseBeforeRetry(this.#parts, this.#signal)
       const reply = await inspect(
         this.#parts,
         giver,

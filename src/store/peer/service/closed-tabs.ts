@@ -11,12 +11,12 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { PeerOptions } from '../../api/options.ts'
+import { pause } from '../../support/pause.ts'
 import type { LeftBehind } from '../../sync/device/forget.ts'
 import { someRows } from '../../engine/disk/storage-state.ts'
 import { refusalReasons, type RefusalReason } from '../../sync/outbox/entry-state.ts'
 import { hasUnsentEntries } from '../../sync/outbox/stored-overlay.ts'
 import type { OtherTabs } from '../../engine/runtime/platform.ts'
-import { pause } from '../../engine/runtime/wait.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Polling interval for a connection and for the end of the handoff. */

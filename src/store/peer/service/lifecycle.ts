@@ -2,6 +2,7 @@
  * A peer from its start to its end: one run after the other, for as long as a lost storage can be
  * reopened.
  */
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { TicketSources } from '../../engine/access/ticket-sources.ts'
 import type { PeerStatus } from '../../api/status.ts'
@@ -35,7 +36,7 @@ import type { CheckedForgetting } from '../../engine/input/call-input.ts'
 /** How long requests in flight may make no progress when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
-const [reopenMsMin, reopenMsMax] = [250, 10_000]
+const reopenBackoff = { firstMs: 250, longestMs: 10_000 }
 
 /** A run that has just started, with what only its owner needs. */
 export interface Started {
@@ -304,11 +305,7 @@ export class Lifecycle {
   async #reopen(): Promise<boolean> {
     const { run, seed, outbox } = this.#started
     const { events, options, clock, protocol } = run
-    for (
-      let waitMs = reopenMsMin;
-      this.#phase === 'storage-lost';
-      waitMs = Math.min(waitMs * 2, reopenMsMax)
-    ) {
+    for (let attempt = 1; this.#phase === 'storage-lost'; attempt++) {
       try {
         const started = await this.#origin.restart({ seed, view: protocol.members })
         // A storage may be lost again while it is being refilled, and is not empty then.
@@ -328,7 +325,7 @@ export class Lifecycle {
         return true
       } catch (failure) {
         options.logger.warn('the storage cannot be opened again yet', { reason: reasonOf(failure) })
-        await within(clock, waitMs, done => (this.#endPause = done))
+        await within(clock, backoffMs(attempt, reopenBackoff), done => (this.#endPause = done))
       }
     }
     return false

@@ -12,7 +12,7 @@ import { prefixes, spareKey } from '../../../dynamo/protocol/machine/storage-lay
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import type { ForgetResult } from '../../api/device.ts'
 import { ringOf } from '../../engine/cluster/status.ts'
-import { pause } from '../../engine/runtime/wait.ts'
+import { pause } from '../../support/pause.ts'
 import { unsentKeys } from '../local/unsent.ts'
 import type { CheckedForgetting } from '../../engine/input/call-input.ts'
 import { AllParts, piecesOf } from './all-parts.ts'

@@ -5,6 +5,7 @@
  * Each key has one request under way, so its entries arrive in order. Different keys go side by
  * side as far as their places allow (`send-order.ts`), and a key that fails waits by itself.
  */
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
@@ -16,7 +17,7 @@ import { WritePace } from '../../engine/access/write-pace.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers, reachableServers, serverCopies } from '../../engine/driver/servers.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
-import { pause } from '../../engine/runtime/wait.ts'
+import { pause } from '../../support/pause.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from './entry-state.ts'
@@ -31,7 +32,7 @@ import { UploadWindow } from './upload-window.ts'
  * The pause before keys that have failed are tried again. It doubles, because a full disk stays
  * full.
  */
-const pauseMs = { first: 250, longest: 15_000 } as const
+const backoff = { firstMs: 250, longestMs: 15_000 } as const
 /** The longest time between two looks at the rates of the ticket. */
 const slowingMsMax = 2000
 /** The slowest link that a large value is given time for, at its first attempt and at any. */
@@ -125,7 +126,7 @@ export class Sender {
   readonly #unverified = new WeakSet<OutboxEntry>()
   readonly #pace = new WritePace()
   #cancelSlowing: (() => void) | undefined
-  #pauseMs: number = pauseMs.first
+  #retries = 0
   #cancel: (() => void) | undefined
   #isStopped = false
 
@@ -194,7 +195,7 @@ export class Sender {
       ...this.unverifiedEntries()
     ])
       this.#enqueue(entry.name, entry)
-    this.#pauseMs = pauseMs.first
+    this.#retries = 0
     this.#resume()
   }
 
@@ -337,7 +338,7 @@ export class Sender {
       this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
       this.#pause(name)
     }
-    if (this.#failures.size === 0) this.#pauseMs = pauseMs.first
+    if (this.#failures.size === 0) this.#retries = 0
     this.#startRequests()
   }
 
@@ -491,10 +492,9 @@ export class Sender {
     // A value that is too large for the link's speed gets more time at each attempt, or it would
     // never arrive.
     const firstMs = asked.timeoutMs + Math.max(bytes - smallBytesMax, 0) / bytesPerMsMin.first
-    const longerMs = Math.min(
-      firstMs * 2 ** (this.#failures.get(entry.name) ?? 0),
-      asked.timeoutMs + bytes / bytesPerMsMin.ever
-    )
+    const attempt = (this.#failures.get(entry.name) ?? 0) + 1
+    const longestMs = asked.timeoutMs + bytes / bytesPerMsMin.ever
+    const longerMs = backoffMs(attempt, { firstMs, longestMs })
     const subject = {
       kind: 'write',
       signal: undefined,
@@ -599,8 +599,8 @@ export class Sender {
     if (this.#isStopped) return
     this.#paused.add(name)
     if (this.#cancel !== undefined || !this.#parts.connectivity.isReaching) return
-    this.#cancel = this.#parts.clock.schedule(this.#pauseMs, () => this.#resume())
-    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMs.longest)
+    const delayMs = backoffMs(++this.#retries, backoff)
+    this.#cancel = this.#parts.clock.schedule(delayMs, () => this.#resume())
   }
 
   #resume(): void {

@@ -11,6 +11,7 @@
  * that was not full yet, which on a bad link would never be: the feed goes on from its cursor, and
  * only the rest is read.
  */
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { rangeRowsMax } from '../../../dynamo/core/limits.ts'
@@ -40,7 +41,7 @@ export const smallListMax = 1024
  * How long the checks may differ before the list is read again. It doubles for as long as that does
  * not help.
  */
-const checkMs = { first: 3000, longest: 600_000 } as const
+const checkBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 /**
  * The pause before a failed read is made again, and between two looks at a peer that is cut off.
  */
@@ -115,7 +116,7 @@ export class ListFollower implements WindowFeed {
    */
   #outdated: readonly Span[] = []
   #ownersCheck: number | undefined
-  #checkMs: number = checkMs.first
+  #failedChecks = 0
   #cancelReset: (() => void) | undefined
   #cancelReport: (() => void) | undefined
 
@@ -430,14 +431,17 @@ export class ListFollower implements WindowFeed {
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
-      if (this.#ownersCheck !== undefined) this.#checkMs = checkMs.first
+      if (this.#ownersCheck !== undefined) this.#failedChecks = 0
     } else
-      this.#cancelReset ??= this.#parts.peer.run.clock.schedule(this.#checkMs, () => {
-        this.#cancelReset = undefined
-        this.#checkMs = Math.min(2 * this.#checkMs, checkMs.longest)
-        this.#parts.peer.run.metrics.count('watch.check-failed')
-        this.#session?.feed.reset()
-      })
+      this.#cancelReset ??= this.#parts.peer.run.clock.schedule(
+        backoffMs(this.#failedChecks + 1, checkBackoff),
+        () => {
+          this.#cancelReset = undefined
+          this.#failedChecks++
+          this.#parts.peer.run.metrics.count('watch.check-failed')
+          this.#session?.feed.reset()
+        }
+      )
     return agrees
   }
 

@@ -8,7 +8,7 @@ import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { number, type BackgroundOptions, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { noteWrites } from '../../../../src/store/peer/operations/write-check.ts'
-import { pause } from '../../../../src/store/support/surroundings.ts'
+import { pause } from '../../../../src/store/support/pause.ts'
 import { Stage, type Process } from './stage.ts'
 import { limitOf } from './storage-limit.ts'
 

@@ -8,7 +8,7 @@ import type { Actions } from '../../../../src/app/actions/types.ts'
 import { agreeIn } from '../../../../src/app/agree/agree.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { senderOf } from '../../../../src/store/support/action-keys.ts'
-import { pause } from '../../../../src/store/support/surroundings.ts'
+import { pause } from '../../../../src/store/support/pause.ts'
 import { addOne, countsOf, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
 

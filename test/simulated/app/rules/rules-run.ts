@@ -32,7 +32,7 @@ import {
   senderOf,
   stuckList
 } from '../../../../src/store/support/action-keys.ts'
-import { pause } from '../../../../src/store/support/surroundings.ts'
+import { pause } from '../../../../src/store/support/pause.ts'
 import { RunCounts } from './run-counts.ts'
 import { Seat } from './seat.ts'
 import { Stage, type Process } from './stage.ts'

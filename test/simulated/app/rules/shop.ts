@@ -12,7 +12,7 @@ import type { Actions } from '../../../../src/app/actions/types.ts'
 import { concatBytes } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { counter, type Peer } from '../../../../src/entry/public.ts'
-import { pause } from '../../../../src/store/support/surroundings.ts'
+import { pause } from '../../../../src/store/support/pause.ts'
 import { Stage, type Process } from './stage.ts'
 
 export const dayMs = 86_400_000

@@ -1,12 +1,12 @@
 /** Two faults that outlast a request, each with its check: lost objects, and a machine that thaws. */
 import { isStoreError } from '../../../../../src/dynamo/core/errors.ts'
 import type { Clock } from '../../../../../src/dynamo/ports/clock.ts'
-import { pause } from '../../../../../src/store/engine/runtime/wait.ts'
 import type { Tip } from '../../../../../src/store/backup/holding.ts'
 import { Moment } from '../../../../../src/store/backup/moment.ts'
 import { Sender } from '../../../../../src/store/backup/sender.ts'
 import type { BackupStream } from '../../../../../src/store/backup/stream.ts'
 import type { StreamTimes } from '../../../../../src/store/support/bucket.ts'
+import { pause } from '../../../../../src/store/support/pause.ts'
 import type { Scene } from '../scene.ts'
 import type { DayBucket } from './bucket.ts'
 

@@ -21,7 +21,7 @@ import {
 } from '../../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { mergedValue } from '../../../../../src/store/peer/collections/write-effect.ts'
 import { noteWrites } from '../../../../../src/store/peer/operations/write-check.ts'
-import { pause } from '../../../../../src/store/support/surroundings.ts'
+import { pause } from '../../../../../src/store/support/pause.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Ledger } from '../ledger.ts'
 import { models, orderIdOf, team, type Order } from '../orders/model.ts'
