@@ -3,13 +3,14 @@
  * tab tells the others which row it has changed. A tab may be closed before it can tell, so all
  * rows are read again now and then: after as many changes as an eighth of their number.
  */
+import { Mutex } from '../../store/support/mutex.ts'
 import { closedError, type Device, type Row } from './device.ts'
 
 export class KnownRows {
   readonly #device: Device
   readonly #onChange: (before: Row | undefined, after: Row | undefined) => void
   readonly #rows: Map<string, Row>
-  #reading: Promise<unknown> = Promise.resolve()
+  readonly #reading = new Mutex()
   #changes = 0
   #isCleared = false
 
@@ -33,7 +34,7 @@ export class KnownRows {
 
   /** With all that this tab has heard of so far. Rejects while the disk cannot be read. */
   async current(): Promise<Row[]> {
-    await this.#reading
+    await this.#reading.settled()
     if (this.#changes === Infinity) await this.reread()
     return this.all()
   }
@@ -63,8 +64,8 @@ export class KnownRows {
 
   /** Reads one row again, or all. */
   reread(path?: string): Promise<void> {
-    const read = this.#reading.then(() => this.#reread(path))
-    this.#reading = read.catch(() => (this.#changes = Infinity))
+    const read = this.#reading.run(() => this.#reread(path))
+    read.catch(() => (this.#changes = Infinity))
     return read
   }
 

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto'
 import { openAsBlob } from 'node:fs'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Mutex } from '../../store/support/mutex.ts'
 import { shortText } from './answers.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { pieceBytes } from './pieces.ts'
@@ -26,12 +27,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     if (!names.has(name) && isHash(name)) await deleteIfOld(join(folder, 'blobs', name))
   await deleteOldDrafts(folder)
 
-  let last: Promise<unknown> = Promise.resolve()
-  const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> => {
-    const result = last.then(work)
-    last = result.catch(() => {})
-    return result
-  }
+  const mutex = new Mutex()
   const save = async (row: Row): Promise<void> => {
     await writeWhole(folder, fileOf('rows', row.path), [JSON.stringify(row)], rename)
     rows.set(row.path, row)
@@ -44,24 +40,24 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
   return {
     rows: async () => [...rows.values()],
     read: path =>
-      inTurn(async () => {
+      mutex.run(async () => {
         const row = rows.get(path)
         return row && { row, blob: await openAsBlob(fileOf('blobs', path)) }
       }),
     add: (row, blob) =>
-      inTurn(async () => {
+      mutex.run(async () => {
         if (rows.has(row.path)) return
         await writeWhole(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
         await save(row)
       }),
     change: (path, change) =>
-      inTurn(async () => {
+      mutex.run(async () => {
         const before = rows.get(path)
         const after = before && change(before)
         await (after ? save(after) : remove(path))
       }),
     clear: check =>
-      inTurn(async () => {
+      mutex.run(async () => {
         check([...rows.values()])
         for (const path of rows.keys()) await remove(path)
       }),

@@ -3,6 +3,7 @@
  * off, so that the next attempt goes on there, also after a reload. The row of a part is named
  * `PATH@OFFSET`, and is a cached file to a release that knows no parts.
  */
+import { Mutex } from '../../store/support/mutex.ts'
 import type { Cache } from './cache.ts'
 import type { KnownRows } from './known-rows.ts'
 import { inMemory } from './pieces.ts'
@@ -31,7 +32,7 @@ export class Spool {
   #heldBytes = 0
   /** How many of the blobs are stored, and their bytes. */
   #saved = { blobs: 0, bytes: 0 }
-  #saving: Promise<void> = Promise.resolve()
+  readonly #saving = new Mutex()
   #timer: ReturnType<typeof setTimeout> | undefined
 
   constructor(parts: Spooling, path: string, bytes: number) {
@@ -66,19 +67,19 @@ export class Spool {
     this.#seal()
     if (!this.#parts.isOnDisk) return
     // One part is written while the next arrives.
-    await this.#saving
+    await this.#saving.settled()
     void this.save()
   }
 
   /** Never rejects. A part that the disk does not take stays in memory. */
   save(): Promise<void> {
     this.#stopTimer()
-    return (this.#saving = this.#saving.then(() => this.#save()).catch(() => {}))
+    return this.#saving.run(() => this.#save()).catch(() => {})
   }
 
   async blob(): Promise<Blob> {
     this.#stopTimer()
-    await this.#saving
+    await this.#saving.settled()
     this.#seal()
     return new Blob(this.#blobs)
   }

@@ -1,5 +1,6 @@
 /** The calls that give a device work to send, and those that decide on it. Each changes rows. */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { Mutex } from '../../store/support/mutex.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import type { Cache } from './cache.ts'
 import {
@@ -46,7 +47,7 @@ const earlierSourcesMax = 8
 export class Work {
   readonly #parts: Working
   /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #mutex = new Mutex()
   #lastMs: number
 
   constructor(parts: Working) {
@@ -71,7 +72,7 @@ export class Work {
 
   /** The copy gets the bytes if they are here, so that it is shown offline and outlasts a restore. */
   copy(given: unknown, group: unknown): Promise<FileReference> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const { rows, fetcher } = this.#parts
       const [file, path] = [checkedReference(given), this.#newPath(group)]
       const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
@@ -97,7 +98,7 @@ export class Work {
   }
 
   delete(file: unknown): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const [{ rows }, path] = [this.#parts, checkedPath(file)]
       // Another tab may put the file into the cache between the two steps.
       do {
@@ -117,7 +118,7 @@ export class Work {
   }
 
   discard(file: { readonly path: string }): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const { rows, remote, closed } = this.#parts
       const { path } = file
       await rows.current()
@@ -147,12 +148,6 @@ export class Work {
     const found = await rows.read(copy.path).catch(() => undefined)
     const source = { path, bytes, hash, kind, from, unsentSources: unsentSources.slice(0, -1) }
     if (found !== undefined) await this.#store(source, found.blob)
-  }
-
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#last.then(work)
-    this.#last = result.catch(() => {})
-    return result
   }
 
   #newPath(group: unknown): string {

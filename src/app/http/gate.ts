@@ -1,67 +1,38 @@
-/** Lets work in up to a total weight. Further work waits, in the order in which it came. */
+/** Admission control for requests: a weighted semaphore with a timeout, which light work passes. */
+import { Semaphore, type Release } from '../../store/support/semaphore.ts'
 import { overloaded } from './accounts.ts'
-
-interface Waiter {
-  readonly weight: number
-  readonly letIn: () => void
-}
 
 export class Gate {
   readonly #weightMax: number
   readonly #waitMs: number
-  /** No more than there are requests and streams. */
-  readonly #waiters = new Set<Waiter>()
-  #weight = 0
+  /** It has no more waiters than there are requests and streams. */
+  readonly #semaphore: Semaphore
 
   constructor(weightMax: number, waitMs: number) {
     this.#weightMax = weightMax
     this.#waitMs = waitMs
+    // Light work may never pause, and must not keep the heaviest work out for ever.
+    this.#semaphore = new Semaphore(weightMax, weightMax / 8)
   }
 
   /**
    * Resolves with the function by which the work leaves, which may be called twice. Work that is
    * heavier than the total enters alone. Throws `ERR_OVERLOADED` after a wait of `waitMs`.
    */
-  async enter(given: number): Promise<() => void> {
-    let weight = Math.min(given, this.#weightMax)
+  async enter(given: number): Promise<Release> {
+    const weight = Math.min(given, this.#weightMax)
     // Work of a thousandth of the total passes the queue: all requests together are no heavier.
-    const isLight = weight <= this.#weightMax / 1024
-    if (isLight || (this.#waiters.size === 0 && this.#fits(weight))) this.#weight += weight
-    else await this.#wait(weight)
-    return () => {
-      this.#weight -= weight
-      weight = 0
-      this.#letIn()
-    }
+    if (weight <= this.#weightMax / 1024) return this.#semaphore.forceAcquire(weight)
+    return this.#semaphore.tryAcquire(weight) ?? (await this.#wait(weight))
   }
 
-  #fits(weight: number): boolean {
-    // Light work may never pause, and must not keep the heaviest work out for ever.
-    return this.#weight + weight <= this.#weightMax || this.#weight <= this.#weightMax / 8
-  }
-
-  #wait(weight: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.#waiters.delete(waiter)
-        reject(overloaded(503, 'The server is busy with other large values.'))
-        this.#letIn()
-      }, this.#waitMs)
-      const letIn = (): void => {
-        clearTimeout(timer)
-        resolve()
-      }
-      const waiter = { weight, letIn }
-      this.#waiters.add(waiter)
-    })
-  }
-
-  #letIn(): void {
-    for (const waiter of this.#waiters) {
-      if (!this.#fits(waiter.weight)) return
-      this.#waiters.delete(waiter)
-      this.#weight += waiter.weight
-      waiter.letIn()
-    }
+  #wait(weight: number): Promise<Release> {
+    const timeout = new AbortController()
+    const refuse = (): void =>
+      timeout.abort(overloaded(503, 'The server is busy with other large values.'))
+    const timer = setTimeout(refuse, this.#waitMs)
+    return this.#semaphore
+      .acquire({ weight, signal: timeout.signal })
+      .finally(() => clearTimeout(timer))
   }
 }

@@ -10,12 +10,12 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { itemsMaxOf, type Grant } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
 import { stepBytes, stepItems } from './pages.ts'
 
 export class ListRoom {
   readonly #peer: Peer
-  /** For each list, the end of the last write that waits for its turn. */
-  readonly #turns = new Map<string, Promise<unknown>>()
+  readonly #mutex = new KeyedMutex<string>()
 
   constructor(peer: Peer) {
     this.#peer = peer
@@ -33,7 +33,7 @@ export class ListRoom {
   ): Promise<Result> {
     const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
     if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
-    return this.#inTurn(toMapKey(list), async () => {
+    return this.#mutex.run(toMapKey(list), async () => {
       // A write that had its turn meanwhile may have added this very item.
       if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key)))
         return write()
@@ -67,15 +67,5 @@ export class ListRoom {
       from = next
     } while (missing > 0 && from !== undefined)
     return missing <= 0
-  }
-
-  async #inTurn<Result>(list: string, action: () => Promise<Result>): Promise<Result> {
-    const turn = (this.#turns.get(list) ?? Promise.resolve()).then(action, action)
-    this.#turns.set(list, turn)
-    try {
-      return await turn
-    } finally {
-      if (this.#turns.get(list) === turn) this.#turns.delete(list)
-    }
   }
 }

@@ -7,6 +7,7 @@ import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/support/backed-up.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
@@ -44,7 +45,7 @@ type TeamRows = readonly Entry<MemberRow & AboutRow>[]
 
 interface Settling {
   /** Further users can be named until it begins. */
-  named: Set<string> | undefined
+  readonly named: Set<string>
   readonly ended: Promise<void>
 }
 
@@ -55,7 +56,8 @@ export class Memberships {
   readonly rules: CheckedRules
   readonly #renew: (user: string) => Promise<void>
   /** A hundred guests who join at once would otherwise each write the rows of all hundred. */
-  readonly #settling = new Map<string, Settling>()
+  readonly #waiting = new Map<string, Settling>()
+  readonly #mutex = new KeyedMutex<string>()
 
   constructor(peer: Peer, rules: CheckedRules, renew: (user: string) => Promise<void>) {
     this.peer = peer
@@ -128,21 +130,17 @@ export class Memberships {
    * turn, so a removal waits for one other, however many requests strangers send.
    */
   settle(team: string, users: readonly string[]): Promise<void> {
-    const last = this.#settling.get(team)
-    if (last?.named !== undefined) {
-      for (const user of users) last.named.add(user)
-      return last.ended
+    const waiting = this.#waiting.get(team)
+    if (waiting !== undefined) {
+      for (const user of users) waiting.named.add(user)
+      return waiting.ended
     }
     const named = new Set(users)
-    const begin = (): Promise<void> => {
-      settling.named = undefined
+    const ended = this.#mutex.run(team, () => {
+      this.#waiting.delete(team)
       return this.#settle(team, [...named])
-    }
-    const ended = (last?.ended ?? Promise.resolve()).then(begin, begin).finally(() => {
-      if (this.#settling.get(team) === settling) this.#settling.delete(team)
     })
-    const settling: Settling = { named, ended }
-    this.#settling.set(team, settling)
+    this.#waiting.set(team, { named, ended })
     return ended
   }
 

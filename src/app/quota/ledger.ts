@@ -4,6 +4,7 @@
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { randomDigits } from '../model/ids.ts'
@@ -75,7 +76,7 @@ export class Ledger {
   readonly #server = randomDigits()
   readonly #accounts = new Map<AccountName, Account>()
   readonly #timers = new Map<Account, { readonly delayMs: number; cancel(): void }>()
-  readonly #writes = new Map<AccountName, Promise<void>>()
+  readonly #writes = new KeyedMutex<AccountName>()
 
   constructor(peer: Peer, worker: Worker) {
     this.#peer = peer
@@ -111,22 +112,24 @@ export class Ledger {
 
   save(account: Account): Promise<void> {
     this.#cancel(account)
-    return this.#inTurn(account, () => this.#write(account)).catch((error: unknown) => {
-      this.#saveIn(account, saveMs.later)
-      throw error
-    })
+    return this.#writes
+      .run(account.name, () => this.#write(account))
+      .catch((error: unknown) => {
+        this.#saveIn(account, saveMs.later)
+        throw error
+      })
   }
 
   /** Never rejects. The next recount mends a count that is lost. */
   async saveAll(): Promise<void> {
     const due = [...this.#timers.keys()].map(account => this.save(account))
-    await Promise.allSettled([...due, ...this.#writes.values()])
+    await Promise.allSettled([...due, this.#writes.settled()])
   }
 
   drop(account: Account): Promise<void> {
     this.#cancel(account)
     this.#accounts.delete(account.name)
-    return this.#inTurn(account, async () => {
+    return this.#writes.run(account.name, async () => {
       if (account.stored === undefined) return
       await this.#shownOf(account)?.delete(shownId, null, { force: true })
       await ledgerOf(this.#peer).delete(account.name, null, { force: true })
@@ -158,14 +161,6 @@ export class Ledger {
   #shownOf({ name }: Account): ReturnType<typeof shownOf> | undefined {
     const [kind, id] = partsOfAccount(name)
     return kind === 'team' || kind === 'user' ? shownOf(this.#peer, kind, id) : undefined
-  }
-
-  #inTurn({ name }: Account, work: () => Promise<void>): Promise<void> {
-    const ended = (this.#writes.get(name) ?? Promise.resolve()).then(work, work).finally(() => {
-      if (this.#writes.get(name) === ended) this.#writes.delete(name)
-    })
-    this.#writes.set(name, ended)
-    return ended
   }
 
   #saveIn(account: Account, delayMs: number): void {
@@ -205,7 +200,8 @@ export class Ledger {
     const account = row === undefined ? this.#accounts.get(name) : this.open(name)
     if (account === undefined) return
     if (row !== undefined) account.take(row, account.own)
-    else if (!this.#timers.has(account) && !this.#writes.has(name)) this.#accounts.delete(name)
+    else if (!this.#timers.has(account) && this.#writes.pending(name) === 0)
+      this.#accounts.delete(name)
   }
 }
 

@@ -2,6 +2,7 @@
  * Decides when accounts are counted anew. A recount reads a whole team, so after each one the server
  * rests for a multiple of the time that it took. With nothing due, no timer runs.
  */
+import { KeyedMutex } from '../../store/support/mutex.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { Worker } from '../runtime/left-work.ts'
 import type { AccountName } from './accounts.ts'
@@ -45,7 +46,7 @@ export class Recounts {
   readonly #count: (name: AccountName, doubt: Doubt) => Promise<void>
   readonly #worker: Worker
   readonly #doubts = new Map<AccountName, Doubt>()
-  readonly #running = new Map<AccountName, Promise<void>>()
+  readonly #mutex = new KeyedMutex<AccountName>()
   /** They take a tenth and a fiftieth of the time at most. */
   readonly #lanes = [laneOf(9, 50), laneOf(49, 1000)] as const
 
@@ -70,12 +71,7 @@ export class Recounts {
 
   /** Resolves when all that has been asked for the account is done. */
   finish(name: AccountName): Promise<void> {
-    const work = (): Promise<void> => this.#run(name)
-    const ended = (this.#running.get(name) ?? Promise.resolve()).then(work, work).finally(() => {
-      if (this.#running.get(name) === ended) this.#running.delete(name)
-    })
-    this.#running.set(name, ended)
-    return ended
+    return this.#mutex.run(name, () => this.#run(name))
   }
 
   async #run(name: AccountName): Promise<void> {

@@ -1,6 +1,7 @@
 /** The session of whoever is logged in, for as long as a page lives. It follows logins in all tabs. */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { cell, until, type Cell, type Live } from '../../store/support/live.ts'
+import { Mutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
@@ -25,7 +26,7 @@ export class PageSession {
   readonly #view: Cell<SessionView>
   readonly #open: () => Promise<Session | undefined>
   readonly #memory: LoginMemory
-  #lastTurn: Promise<void> = Promise.resolve()
+  readonly #mutex = new Mutex()
   /**
    * It stays open, and off the screen, when its login ends. The app may be between two calls that
    * belong together, as when it adds a photo and then sends the action that needs it.
@@ -55,7 +56,7 @@ export class PageSession {
     })
   }
 
-  readonly #refresh = (): Promise<void> => (this.#lastTurn = this.#lastTurn.then(() => this.#ask()))
+  readonly #refresh = (): Promise<void> => this.#mutex.run(() => this.#ask())
 
   async #ask(): Promise<void> {
     this.#retry?.abort()

@@ -22,7 +22,7 @@ import {
 } from '../../app/agree/paxos.ts'
 import type { Row } from './schema.ts'
 import type { Item, Key, Store } from './store.ts'
-import { inTurn } from './turns.ts'
+import { withMutex } from './peer-mutex.ts'
 
 export interface Stored {
   readonly format: 1
@@ -85,7 +85,7 @@ export class Register {
   async read(item?: Item): Promise<Stored | undefined> {
     const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
     if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
-    return this.#inTurn(() => this.fence())
+    return this.#withMutex(() => this.fence())
   }
 
   /** Reads the row, and makes every change that is under way either count now, or begin again. */
@@ -104,7 +104,7 @@ export class Register {
   }
 
   change(change: Change): Promise<Changed> {
-    return this.#inTurn(() => this.#propose(this.#store.peer, change))
+    return this.#withMutex(() => this.#propose(this.#store.peer, change))
   }
 
   async #propose(author: object, change: Change): Promise<Changed> {
@@ -169,8 +169,8 @@ export class Register {
   }
 
   /** Changes of one key in one process would only outbid each other. */
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    return inTurn(this.#store.peer, JSON.stringify(this.#key), work)
+  #withMutex<Result>(work: () => Promise<Result>): Promise<Result> {
+    return withMutex(this.#store.peer, JSON.stringify(this.#key), work)
   }
 }
 

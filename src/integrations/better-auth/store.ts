@@ -14,7 +14,7 @@ import type {
 } from '../../store/api/requests.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
-import { inTurn } from './turns.ts'
+import { withMutex } from './peer-mutex.ts'
 
 export type Key = readonly [list: string, item: string]
 export type Item = Pick<RangeEntry, 'itemText' | 'siblings' | 'context'>
@@ -64,7 +64,9 @@ export async function* itemsOf(
   let from: string | Uint8Array | undefined = group && `${group}/`
   do {
     const options: RangeOptions = { ...majorityOf(peer).read, from, to, limit: 500 }
-    const page = await inTurn(peer, `range ${line % rangesAtOnce}`, () => peer.range(list, options))
+    const page = await withMutex(peer, `range ${line % rangesAtOnce}`, () =>
+      peer.range(list, options)
+    )
     yield* page.entries
     from = page.next
   } while (from !== undefined)

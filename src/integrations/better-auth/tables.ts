@@ -9,7 +9,7 @@ import { abandonedAfterMs, finishAbandoned, writeNote, type Note, type Purpose }
 import { Register, type Changed, type Stored } from './register.ts'
 import { userTable, type Index, type Reference, type Row, type Schema } from './schema.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'
-import { inTurn } from './turns.ts'
+import { withMutex } from './peer-mutex.ts'
 import { fits, type Where } from './where.ts'
 
 /** For so long, an expired link is still called expired, and not unknown. */
@@ -182,7 +182,7 @@ export class Tables {
     if (index === undefined) return write()
     const where = index.fields.map(field => ({ field, value: row[field] }))
     const line = JSON.stringify([listOf(this.#store, table), where])
-    return inTurn(this.#store.peer, line, async hasWaited => {
+    return withMutex(this.#store.peer, line, async hasWaited => {
       if (hasWaited && (await this.first(table, where))) throw takenError(table, index.fields)
       return this.#afterRivals(table, row, others, write)
     })

@@ -11,6 +11,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { RequestOptions } from '../../store/api/requests.ts'
 import { keyBytes, partBytes, valueBytes } from '../../store/support/key-input.ts'
 import { lastWritten } from '../../store/support/last-write-wins.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
 import { itemOf, LevelCursor, type LevelEntry, type LevelRange } from './level-cursor.ts'
 
 /** Level's own options, such as `valueEncoding`, and those for every request of the database. */
@@ -54,12 +55,10 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
   readonly #list: Uint8Array
   readonly #request: RequestOptions
   /**
-   * The last call of each queue. A key always takes the same queue: its calls keep their order, and
-   * a burst cannot overload the peer.
+   * Lock striping. A key always takes the same stripe: its calls keep their order, and a burst
+   * cannot overload the peer.
    */
-  readonly #queues: Promise<unknown>[] = Array.from({ length: callsAtOnceMin }, () =>
-    Promise.resolve()
-  )
+  readonly #stripes = new KeyedMutex<number>()
   readonly #clearing = new Set<Promise<void>>()
 
   /** @throws `ERR_KEY_*` for a bad name of the list */
@@ -75,7 +74,7 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
   }
 
   protected async _close(): Promise<void> {
-    await Promise.allSettled([...this.#queues, ...this.#clearing])
+    await Promise.allSettled([this.#stripes.settled(), ...this.#clearing])
   }
 
   protected async _get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -148,7 +147,7 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
       const entry = await cursor.next()
       if (entry === undefined) break
       deletes.push({ type: 'del', key: entry[0] })
-      if (deletes.length === this.#queues.length) await this.#writeAll(deletes.splice(0))
+      if (deletes.length === callsAtOnceMin) await this.#writeAll(deletes.splice(0))
     }
     await this.#writeAll(deletes)
   }
@@ -166,11 +165,8 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
   }
 
   #queued<Result>(key: Uint8Array, call: () => Promise<Result>): Promise<Result> {
-    const index = key.reduce((hash, byte) => (hash * 31 + byte) % 65_521, 0) % this.#queues.length
-    const result = Promise.resolve(this.#queues[index]).then(call)
-    const forget = (): void => undefined
-    this.#queues[index] = result.then(forget, forget)
-    return result
+    const index = key.reduce((hash, byte) => (hash * 31 + byte) % 65_521, 0) % callsAtOnceMin
+    return this.#stripes.run(index, call)
   }
 
   #keyOf(key: Uint8Array): Uint8Array {

@@ -2,7 +2,7 @@
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from './pause.ts'
-import { Slots } from './slots.ts'
+import { Semaphore } from './semaphore.ts'
 import { realSurroundings, type Surroundings } from './surroundings.ts'
 
 export interface Attempt {
@@ -47,7 +47,7 @@ export const isTransient = (error: unknown): error is StoreError =>
   isStoreError(error) && error.details['transient'] !== undefined
 
 export class BucketCalls {
-  readonly #slots: Slots
+  readonly #semaphore: Semaphore
   readonly #surroundings: Surroundings
   readonly #attempts = new Set<AbortController>()
   #isClosed = false
@@ -56,10 +56,10 @@ export class BucketCalls {
   #factorMin = 1
 
   constructor(
-    slots: Slots = new Slots(requestsAtOnce),
+    semaphore: Semaphore = new Semaphore(requestsAtOnce),
     surroundings: Surroundings = realSurroundings
   ) {
-    this.#slots = slots
+    this.#semaphore = semaphore
     this.#surroundings = surroundings
   }
 
@@ -113,8 +113,8 @@ export class BucketCalls {
     signal.addEventListener('abort', () => aborted.reject(signal.reason))
     this.#attempts.add(controller)
     progressed()
-    // A call that ignores its signal, as one to a hanging disk does, keeps its slot until it ends.
-    const answered = this.#slots.run(async () => {
+    // A call that ignores its signal, as one to a hanging disk does, keeps its permit until it ends.
+    const answered = this.#semaphore.run(async () => {
       const startMs = surroundings.monotonicMs()
       isQueued = false
       progressed()

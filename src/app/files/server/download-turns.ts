@@ -6,6 +6,7 @@
  * itself, so it is refused once all its open downloads stand still.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { Semaphore, type Release } from '../../../store/support/semaphore.ts'
 import { Refusal } from '../../http/failures.ts'
 
 /** Who downloads. All who fetch public files without a login are `undefined`. */
@@ -18,11 +19,9 @@ export interface Turn {
   readonly end: () => void
 }
 
-interface Line {
-  open: number
+interface ReaderDownloads {
+  readonly semaphore: Semaphore
   movedAtMs: number
-  /** In the order of their arrival. */
-  readonly waiting: Set<() => void>
 }
 
 const bounds = {
@@ -35,7 +34,7 @@ const standstillMsMax = 5000
 const elements = ['image', 'audio', 'video']
 
 export class DownloadTurns {
-  readonly #lines = new Map<Reader, Line>()
+  readonly #readers = new Map<Reader, ReaderDownloads>()
   readonly #standstillMs: number
 
   /** After `silenceMs`, a download that stands still is broken off. */
@@ -45,46 +44,47 @@ export class DownloadTurns {
 
   async take(reader: Reader, request: Request): Promise<Turn> {
     const most = reader === undefined ? bounds.ofPublic : bounds.ofUser
-    const line = this.#lines.get(reader) ?? { open: 0, movedAtMs: 0, waiting: new Set() }
-    this.#lines.set(reader, line)
-    if (line.open < most.open) line.open += 1
-    else if (line.waiting.size < most.waiting) await this.#waitIn(line, request)
-    else throw overloaded(`${most.open} downloads are open, and ${most.waiting} wait.`)
-    const moved = (): void => void (line.movedAtMs = performance.now())
+    const downloads = this.#readers.get(reader) ?? {
+      semaphore: new Semaphore(most.open),
+      movedAtMs: 0
+    }
+    this.#readers.set(reader, downloads)
+    const { semaphore } = downloads
+    if (semaphore.waiting >= most.waiting)
+      throw overloaded(`${most.open} downloads are open, and ${most.waiting} wait.`)
+    const release = semaphore.tryAcquire() ?? (await this.#wait(downloads, request))
+    const moved = (): void => void (downloads.movedAtMs = performance.now())
     const end = (): void => {
-      const [next] = line.waiting
-      if (next !== undefined) next()
-      else if (--line.open === 0) this.#lines.delete(reader)
+      release()
+      if (semaphore.held === 0) this.#readers.delete(reader)
     }
     moved()
     return { moved, end }
   }
 
-  #waitIn(line: Line, { signal, headers }: Request): Promise<void> {
-    return new Promise((resolve, reject) => {
-      let timer: ReturnType<typeof setTimeout> | undefined
-      const stop = (): void => {
-        line.waiting.delete(begin)
-        signal.removeEventListener('abort', leave)
-        clearTimeout(timer)
-      }
-      const begin = (): void => (stop(), resolve())
-      const leave = (): void => (
-        stop(),
-        reject(new StoreError('ERR_ABORTED', 'The client has left.'))
-      )
-      const watch = (): void => {
-        const leftMs = line.movedAtMs + this.#standstillMs - performance.now()
-        if (leftMs > 0) return void (timer = setTimeout(watch, leftMs))
-        stop()
-        reject(overloaded(`${line.open} downloads are open, and none of them is being read.`))
-      }
-      if (signal.aborted) return leave()
-      line.waiting.add(begin)
-      signal.addEventListener('abort', leave)
-      if (!elements.includes(headers.get('sec-fetch-dest') ?? ''))
-        timer = setTimeout(watch, this.#standstillMs)
-    })
+  async #wait(downloads: ReaderDownloads, { signal, headers }: Request): Promise<Release> {
+    const { semaphore } = downloads
+    const waiting = new AbortController()
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const leave = (): void => waiting.abort(new StoreError('ERR_ABORTED', 'The client has left.'))
+    const watch = (): void => {
+      const leftMs = downloads.movedAtMs + this.#standstillMs - performance.now()
+      if (leftMs > 0) timer = setTimeout(watch, leftMs)
+      else
+        waiting.abort(
+          overloaded(`${semaphore.held} downloads are open, and none of them is being read.`)
+        )
+    }
+    if (signal.aborted) leave()
+    signal.addEventListener('abort', leave)
+    if (!elements.includes(headers.get('sec-fetch-dest') ?? ''))
+      timer = setTimeout(watch, this.#standstillMs)
+    try {
+      return await semaphore.acquire({ signal: waiting.signal })
+    } finally {
+      signal.removeEventListener('abort', leave)
+      clearTimeout(timer)
+    }
   }
 }
 

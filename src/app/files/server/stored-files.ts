@@ -14,6 +14,7 @@ import {
   type FileReference
 } from '../reference.ts'
 import type { FileState } from '../remote.ts'
+import { FileMutex } from './file-mutex.ts'
 import {
   isSelected,
   type Announced,
@@ -22,7 +23,6 @@ import {
   type Selection,
   type StoredFile
 } from './file-storage.ts'
-import { Turns } from './turns.ts'
 import { Usage } from './usage.ts'
 import { wraps, wrapsUpload } from './wrapped-storage.ts'
 
@@ -65,7 +65,7 @@ const deletesAtOnce = 8
 export class StoredFiles {
   readonly storage: FileStorage
   readonly usage: Usage
-  readonly turns: Turns = new Turns()
+  readonly mutex: FileMutex = new FileMutex()
 
   constructor(storage: FileStorage, userBytesMax: number) {
     this.storage = storage
@@ -158,7 +158,7 @@ export class StoredFiles {
 
   async delete(file: unknown): Promise<void> {
     const path = checkedPath(file)
-    await this.turns.run(path, async () => {
+    await this.mutex.run(path, async () => {
       await this.#remove(path)
       await this.extended.abandon(path)
     })

@@ -113,7 +113,7 @@ export class Uploads {
   /** The device has given the upload up. */
   abandon(path: string): Promise<void> {
     const files = this.#files
-    return files.turns.run(path, async () => {
+    return files.mutex.run(path, async () => {
       await files.storage.extended?.abandon(path)
       if (await files.storage.has(path)) files.usage.stored(path)
       else files.usage.release(path)
@@ -147,7 +147,7 @@ export class Uploads {
   ): Promise<Permit> {
     this.#cleanIfDue()
     const files = this.#files
-    return files.turns.run(path, async overtaken => {
+    return files.mutex.run(path, async overtaken => {
       const state = await files.stateOfUpload(path)
       if (state.isStored && !state.isDeleted) files.usage.stored(path)
       return state.isStored ? state : work(overtaken)

@@ -6,7 +6,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Bucket, BucketObject } from '../../../store/support/bucket.ts'
 import { BucketCalls, isTransient, transientError } from '../../../store/support/bucket-calls.ts'
 import type { Attempt } from '../../../store/support/bucket-calls.ts'
-import { Slots } from '../../../store/support/slots.ts'
+import { Semaphore } from '../../../store/support/semaphore.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { publishOnce } from '../../files/server/folder-tree.ts'
 import { deleteOldDrafts, unlessMissing, writeWhole } from '../../files/whole-file.ts'
@@ -16,7 +16,7 @@ const listingsMax = 5
  * A call to a network disk that hangs blocks one of the four threads that Node.js has for files, and
  * cannot be cancelled. The other two stay free for the store.
  */
-const threads = new Slots(2)
+const threads = new Semaphore(2)
 /** A disk may have to spin up, and an early retry would only block the second thread. */
 const extraMs = 8000
 const transientCodes = /^E(IO|AGAIN|BUSY|INTR|STALE|TIMEDOUT|CONNRESET|HOSTDOWN)$/

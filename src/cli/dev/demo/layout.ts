@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { createSecret } from '../../../platforms/secret.ts'
 import { makeFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
 import { freePorts, isPortFree } from '../../start/listen.ts'
 import { reason } from '../../shell/terminal/named-file.ts'
 
@@ -87,12 +88,8 @@ export async function choosePorts(plan: EdgePlan): Promise<void> {
 
 /** Serialises concurrent saves of the layout. Each call resolves once its state is on disk. */
 export function layoutSaver(folder: string, plans: readonly EdgePlan[]): () => Promise<void> {
-  let last: Promise<void> = Promise.resolve()
-  return () => {
-    // The previous save reports its failure to its own caller.
-    last = last.catch(() => undefined).then(async () => saveLayout(folder, plans))
-    return last
-  }
+  const mutex = new Mutex()
+  return () => mutex.run(() => saveLayout(folder, plans))
 }
 
 /** Remembers the peers; a crash leaves either the old file or the new one. */

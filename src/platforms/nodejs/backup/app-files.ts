@@ -17,7 +17,8 @@ import { takeoverShares } from '../../../store/backup/holding.ts'
 import type { BackupStream } from '../../../store/backup/stream.ts'
 import type { StreamFiles } from '../../../store/backup/upkeep.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
-import { Slots } from '../../../store/support/slots.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
+import { forEachConcurrently, Semaphore } from '../../../store/support/semaphore.ts'
 import { appNames, savedFilesIn } from '../app-folder/layout.ts'
 import { hiddenName, sealedBucketOf } from './cipher.ts'
 import { FileBytes, keyOfFile, type FileRow } from './file-bytes.ts'
@@ -49,9 +50,9 @@ export class AppFiles implements StreamFiles {
   readonly #known = new Map<string, Known>()
   /** The last work on each upload, the oldest first. */
   readonly #sending = new Map<string, { readonly done: Promise<void>; readonly sinceMs: number }>()
-  readonly #transfers = new Slots(8)
+  readonly #transfers = new Semaphore(8)
   /** Looks and pruning take turns. */
-  readonly #looks = new Slots(1)
+  readonly #looks = new Mutex()
   readonly #stopped = new AbortController()
   #bytes: FileBytes | undefined
   /** When the first upload came that was not sent. */
@@ -189,7 +190,7 @@ export class AppFiles implements StreamFiles {
   async #lookAtUploads(): Promise<void> {
     const misses = this.#misses
     // Half of the transfers stay free for the uploads that users wait for.
-    await Slots.each(await this.#names(true), 4, name =>
+    await forEachConcurrently(await this.#names(true), 4, name =>
       this.#sendUpload(name).catch((error: unknown) => {
         // One file that cannot be read must not keep all others out.
         if ((error as NodeJS.ErrnoException).syscall === undefined) throw error

@@ -22,7 +22,7 @@ import { mustGoOn, timeText, type Reading } from '../../../store/backup/replay.t
 import { takeInBlocks } from '../../../store/backup/take-in.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { markRestored } from '../../../store/support/restore-mark.ts'
-import { Slots } from '../../../store/support/slots.ts'
+import { forEachConcurrently } from '../../../store/support/semaphore.ts'
 import { earlierDrafts, fillFolder } from '../app-folder/filling.ts'
 import { appNames } from '../app-folder/layout.ts'
 import { sealedBucketOf } from './cipher.ts'
@@ -50,7 +50,7 @@ export class Found {
 
   async eachFile(take: (name: string, file: SavedFile) => Promise<void>): Promise<void> {
     const { skipsDamage, gap } = this.#reading
-    await Slots.each(this.files(), 8, async ([name, file]) => {
+    await forEachConcurrently(this.files(), 8, async ([name, file]) => {
       mustGoOn(this.#reading)
       await take(name, file).catch((error: unknown) => {
         if (!skipsDamage || !isStoreError(error) || error.code !== 'ERR_BACKUP_CORRUPT') throw error

@@ -7,12 +7,13 @@
 import { valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
 import type { Drop } from '../../../dynamo/protocol/machine/effect.ts'
+import { Mutex } from '../../support/mutex.ts'
 import type { LocalView } from './local-view.ts'
 
 export class DroppedCopies {
   readonly #view: Pick<LocalView, 'kept' | 'stored'>
   /** Large copies take turns, so that only one of them is in memory. */
-  #large: Promise<unknown> = Promise.resolve()
+  readonly #large = new Mutex()
 
   constructor(view: Pick<LocalView, 'kept' | 'stored'>) {
     this.#view = view
@@ -28,11 +29,7 @@ export class DroppedCopies {
     await kept.load()
     if (cause === 'maybe-deleted') kept.invalidateListOf(key)
     else if (isWhole(record)) await kept.keepDropped(key, record)
-    else {
-      const turn = this.#large.then(() => this.#keepLarge(key, record))
-      this.#large = turn.catch(() => undefined)
-      await turn
-    }
+    else await this.#large.run(() => this.#keepLarge(key, record))
     await kept.committed(key)
   }
 

@@ -5,6 +5,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { offlineListsMax } from '../../../dynamo/core/limits.ts'
+import { Mutex } from '../../support/mutex.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { reasonOf, textOf } from '../../support/text.ts'
 import { readOfflineLists, writeOfflineLists } from '../local/offline-row.ts'
@@ -22,8 +23,7 @@ export class OfflineLists {
   /** By name, in the order in which they were asked for. */
   readonly #lists = new Map<string, FetchedList>()
   readonly #listeners = new Set<(news: OfflineNews) => void>()
-  /** The end of the last change of the lists. Changes take turns. */
-  #turn: Promise<void> = Promise.resolve()
+  readonly #mutex = new Mutex()
   #hasReadRow = false
   #news: OfflineNews | undefined
   #cancelReview: (() => void) | undefined
@@ -41,9 +41,7 @@ export class OfflineLists {
 
   /** Resolves when the change is on the disk. */
   change(added: readonly Uint8Array[], removed: readonly Uint8Array[]): Promise<void> {
-    const changing = this.#turn.then(() => this.#change(added, removed))
-    this.#turn = changing.catch(() => undefined)
-    return changing
+    return this.#mutex.run(() => this.#change(added, removed))
   }
 
   /** Tells the state as soon as it is known, and after each change. Returns the way to stop. */
