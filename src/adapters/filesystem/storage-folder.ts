@@ -11,20 +11,20 @@
  * a second opener is turned away here, before the engine is touched. Worker threads do not see each
  * other's claims: one storage belongs to one thread.
  */
-import { open, readFile, readdir, realpath, rename, stat } from 'node:fs/promises'
+import { open, readFile, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../dynamo/core/stored-format.ts'
+import { atomicWrite } from './atomic-write.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
-import { makeFolder, syncFile, syncFolder } from './make-folder.ts'
+import { makeFolder, syncFolder } from './make-folder.ts'
 import { lockedError } from '../rows/lifecycle.ts'
 
 const FORMAT_FILE = 'FORMAT'
 const FORMAT_DRAFT = 'FORMAT.draft'
 const ROWS_LINE = 'has rows\n'
-let drafts = 0
 
 /**
  * Folders in use by storages of this process, by device and inode: two spellings of one folder are
@@ -155,16 +155,8 @@ async function isUnclaimed(path: string): Promise<boolean> {
 
 /** A crash leaves either no format file or a whole one. */
 async function writeFormat(path: string, text: string): Promise<void> {
-  const draft = join(path, `${FORMAT_DRAFT}.${process.pid}.${drafts++}`)
-  const file = await open(draft, 'w')
-  try {
-    await file.writeFile(text)
-    await syncFile(file)
-  } finally {
-    await file.close()
-  }
-  await rename(draft, join(path, FORMAT_FILE))
-  await syncFolder(path)
+  const draftPrefix = join(path, `${FORMAT_DRAFT}.`)
+  await atomicWrite(join(path, FORMAT_FILE), text, { draftPrefix, mode: 0o666 })
   await syncFolder(dirname(path))
 }
 

@@ -11,7 +11,7 @@ import { shortText } from './answers.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { pieceBytes } from './pieces.ts'
 import { isHash } from './reference.ts'
-import { deleteIfOld, deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
+import { deleteIfOld, deleteOldDrafts, namesIn, atomicWriteIn } from './whole-file.ts'
 
 export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
@@ -29,7 +29,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
 
   const mutex = new Mutex()
   const save = async (row: Row): Promise<void> => {
-    await writeWhole(folder, fileOf('rows', row.path), [JSON.stringify(row)], rename)
+    await atomicWriteIn(folder, fileOf('rows', row.path), JSON.stringify(row), rename)
     rows.set(row.path, row)
   }
   const remove = async (path: string): Promise<void> => {
@@ -47,7 +47,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     add: (row, blob) =>
       mutex.run(async () => {
         if (rows.has(row.path)) return
-        await writeWhole(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
+        await atomicWriteIn(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
         await save(row)
       }),
     change: (path, change) =>

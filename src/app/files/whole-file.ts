@@ -1,31 +1,27 @@
-/** Writes a file under Node.js, so that a crash leaves all of it or nothing. */
-import { open, readdir, rm, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
-import { makePrivateFolder, syncFolder } from '../../adapters/filesystem/make-folder.ts'
-import { pieceBytes, randomHex } from './pieces.ts'
+/** A folder of files under Node.js, whose atomic writes keep their drafts in `.drafts`. */
+import { readdir, rm, stat } from 'node:fs/promises'
+import { dirname, join, sep } from 'node:path'
+import { atomicWrite } from '../../adapters/filesystem/atomic-write.ts'
+import { makePrivateFolder } from '../../adapters/filesystem/make-folder.ts'
 
 const dayMs = 86_400_000
 
 /** Flushes the parts to a draft in `root`, and then has `publish` link or rename it to `target`. */
-export async function writeWhole(
+export async function atomicWriteIn(
   root: string,
   target: string,
-  parts: AsyncIterable<Uint8Array> | Iterable<string>,
+  parts: AsyncIterable<Uint8Array> | string,
   publish: (draft: string, target: string) => Promise<void>
 ): Promise<void> {
-  const draft = join(root, '.drafts', randomHex(16))
-  await makePrivateFolder(dirname(draft))
-  try {
-    // A stream that opens the draft itself could do so after a refused body has had it deleted.
-    const file = await open(draft, 'wx', 0o600)
-    await pipeline(parts, file.createWriteStream({ flush: true, highWaterMark: pieceBytes }))
-    await makePrivateFolder(dirname(target))
-    await publish(draft, target)
-    await syncFolder(dirname(target))
-  } finally {
-    await rm(draft, { force: true })
-  }
+  const drafts = join(root, '.drafts')
+  await makePrivateFolder(drafts)
+  await atomicWrite(target, parts, {
+    draftPrefix: drafts + sep,
+    publish: async draft => {
+      await makePrivateFolder(dirname(target))
+      await publish(draft, target)
+    }
+  })
 }
 
 export async function deleteOldDrafts(root: string): Promise<void> {

@@ -10,19 +10,10 @@
  * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on
  * its name. On a file system without hard links, the folder must be copied elsewhere for repair.
  */
-import {
-  link,
-  mkdir,
-  mkdtemp,
-  open,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  writeFile
-} from 'node:fs/promises'
+import { link, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { atomicWrite } from '../atomic-write.ts'
 import { unlessMissing } from '../filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-engine.ts'
 import { closingFile } from '../closing-note.ts'
@@ -36,7 +27,7 @@ import {
   numberOf,
   type LevelFiles
 } from './level-files.ts'
-import { syncFile, syncFolder } from '../make-folder.ts'
+import { syncFolder } from '../make-folder.ts'
 
 const LOCK = 'LOCK'
 const BENCH = 'repair-'
@@ -155,18 +146,10 @@ export class LevelRepair {
 
   /** Points `CURRENT` at a manifest. */
   async name(manifest: string): Promise<void> {
-    const draft = join(this.bench, currentFile)
-    const file = await open(draft, 'w')
-    try {
-      await file.writeFile(`${manifest}\n`)
-      await syncFile(file)
-    } finally {
-      await file.close()
-    }
     const rows = join(this.#folder, rowsFolder)
     await syncFolder(rows)
-    await rename(draft, join(rows, currentFile))
-    await syncFolder(rows)
+    const draftPrefix = join(this.bench, currentFile)
+    await atomicWrite(join(rows, currentFile), `${manifest}\n`, { draftPrefix, mode: 0o666 })
   }
 
   /**

@@ -5,7 +5,7 @@ import { makePrivateFolder, syncFolder } from '../../../adapters/filesystem/make
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { pieceBytes } from '../pieces.ts'
 import { isUserSegment, missingError } from '../reference.ts'
-import { deleteOldDrafts, namesIn, unlessMissing, writeWhole } from '../whole-file.ts'
+import { deleteOldDrafts, namesIn, unlessMissing, atomicWriteIn } from '../whole-file.ts'
 import { arrivalsFolder, isSelected, marksFolder, type FileStorage } from './file-storage.ts'
 import { checked, folderParts, piecesOf } from './folder-parts.ts'
 import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
@@ -49,7 +49,7 @@ export function folderStorage(folder: string): FileStorage {
     upload: {
       // A full disk is a fault of the server: `onError` hears of it, and the device tries again.
       write: (file, body) =>
-        writeWhole(root, join(root, file.path), checked(file, body), publishOnce)
+        atomicWriteIn(root, join(root, file.path), checked(file, body), publishOnce)
     },
     deleteGroup: async group => {
       for (const user of await namesIn(root))
@@ -63,7 +63,8 @@ export function folderStorage(folder: string): FileStorage {
       list: selection =>
         filesIn(root, { isWanted: group => isSelected(selection, group), after: selection.after }),
       // A hard link would have the time of its source, and a sweep would take it for an old file.
-      copy: (from, to) => writeWhole(root, join(root, to), piecesOf(join(root, from)), publishOnce),
+      copy: (from, to) =>
+        atomicWriteIn(root, join(root, to), piecesOf(join(root, from)), publishOnce),
       delete: async path => {
         const mark = join(marks, path)
         const makeMark = async (): Promise<void> => {

@@ -9,7 +9,7 @@ import type { Attempt } from '../../../store/support/bucket-calls.ts'
 import { Semaphore } from '../../../store/support/semaphore.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { publishOnce } from '../../files/server/folder-tree.ts'
-import { deleteOldDrafts, unlessMissing, writeWhole } from '../../files/whole-file.ts'
+import { deleteOldDrafts, unlessMissing, atomicWriteIn } from '../../files/whole-file.ts'
 
 const listingsMax = 5
 /**
@@ -43,7 +43,10 @@ export function folderBucket(root: string): Bucket {
     })
   }
   const write = (name: string, bytes: Uint8Array, publish: typeof publishOnce): Promise<void> =>
-    inRoot(() => writeWhole(root, join(root, name), Readable.from([bytes]), publish), bytes.length)
+    inRoot(
+      () => atomicWriteIn(root, join(root, name), Readable.from([bytes]), publish),
+      bytes.length
+    )
   const read = (name: string): Promise<Buffer | undefined> =>
     inRoot(attempt => bytesOf(join(root, name), attempt).catch(unlessMissing))
   return {

@@ -3,8 +3,9 @@
  * folder. Ports stay the same so that a page which was open, and the peers themselves, find each
  * other again.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { createSecret } from '../../../platforms/secret.ts'
 import { makeFolder } from '../../../adapters/filesystem/make-folder.ts'
@@ -103,8 +104,7 @@ export async function saveLayout(folder: string, plans: readonly EdgePlan[]): Pr
   }))
   try {
     await makeFolder(folder)
-    await writeFile(`${file}.draft`, JSON.stringify({ peers }, undefined, 2) + '\n')
-    await rename(`${file}.draft`, file)
+    await atomicWrite(file, JSON.stringify({ peers }, undefined, 2) + '\n', { mode: 0o666 })
   } catch (error) {
     throw unwritable(folder, error)
   }

@@ -2,15 +2,11 @@
  * Decides whether an app may start on a folder, and with which key. An empty store in the place of
  * a lost one would tell every device that its lists are empty.
  */
-import { randomUUID } from 'node:crypto'
-import { link, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { link, readdir, readFile, rename, stat } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
+import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
-import {
-  makeFolder,
-  makePrivateFolder,
-  syncFolder
-} from '../../../adapters/filesystem/make-folder.ts'
+import { makeFolder, makePrivateFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { authorityOf, createKey } from '../authority.ts'
@@ -80,9 +76,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
     restored: isRestored ? join(folder, appNames.restored) : undefined,
     // A full disk must not keep an app from starting, so nothing is written without need.
     writeLabel: async () =>
-      text === JSON.stringify(label)
-        ? undefined
-        : writeWhole(join(folder, appNames.label), text, rename)
+      text === JSON.stringify(label) ? undefined : atomicWrite(join(folder, appNames.label), text)
   }
 }
 
@@ -154,7 +148,7 @@ async function keyOf(
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
   if (isKeyNew) {
     await makePrivateFolder(join(folder, appNames.store))
-    await writeWhole(file, createKey(), unlessThere)
+    await atomicWrite(file, createKey(), { publish: unlessThere })
   }
   const key = settings.key ?? (await readFile(file, 'utf8'))
   const authority = checkedAuthority(
@@ -165,18 +159,6 @@ async function keyOf(
   if (label !== undefined && !known.includes(label.authority) && !startAnew)
     throw otherKeyError(folder)
   return { key, authority, isKeyNew }
-}
-
-/** A crash leaves the whole file or none. */
-async function writeWhole(file: string, text: string, publish: typeof rename): Promise<void> {
-  const draft = `${file}.${randomUUID()}.partial`
-  try {
-    await writeFile(draft, text, { mode: 0o600, flush: true })
-    await publish(draft, file)
-    await syncFolder(dirname(file))
-  } finally {
-    await rm(draft, { force: true })
-  }
 }
 
 /** Two processes that start at once must end up with one key. Some disks have no links. */
