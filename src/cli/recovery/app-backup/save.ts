@@ -93,13 +93,12 @@ async function addAll(saving: Saving, scratch: string, add: Add): Promise<AppSum
     const file = join(folder, name)
     // A user may upload a database too, and that is only bytes.
     const isOwn = !name.startsWith(`${appNames.uploads}/`)
-    if (isOwn && (await isPartOfDatabase(file))) continue
+    if (isOwn && isPartOfDatabase(file)) continue
     if (isOwn && (await isBackup(file))) {
       leftOut(name, 'it is a backup, and would be lost with this folder. Keep it elsewhere')
       continue
     }
-    const source =
-      isOwn && (await isDatabase(file)) ? await snapshotOf(file, scratch, saving.access) : file
+    const source = isOwn && isDatabase(file) ? await snapshotOf(file, scratch, saving.access) : file
     if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
   }
   return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }

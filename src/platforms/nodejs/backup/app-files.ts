@@ -22,7 +22,8 @@ import { forEachConcurrently, Semaphore } from '../../../store/support/semaphore
 import { appNames, savedFilesIn } from '../app-folder/layout.ts'
 import { hiddenName, sealedBucketOf } from './cipher.ts'
 import { FileBytes, keyOfFile, type FileRow } from './file-bytes.ts'
-import { logSuffixes, stillCopies } from './still-copies.ts'
+import { logSuffixes } from './sqlite-snapshot.ts'
+import { stillCopies } from './still-copies.ts'
 
 interface Known {
   readonly row: FileRow

@@ -12,58 +12,16 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { promisify } from 'node:util'
 import { appNames } from '../app-folder/layout.ts'
+import { logSuffixes, sqliteSnapshotSource } from './sqlite-snapshot.ts'
 
-/** The files that SQLite keeps beside a database. */
-export const logSuffixes: readonly string[] = ['-wal', '-journal', '-shm']
-
-/**
- * It is a text, because a bundler would not take a script's file along. A database with a write-ahead
- * log is read by SQLite. One without is copied without a lock, which would fail the app's writes.
- * If SQLite cannot read it, because it is encrypted or Node.js is older than 22.16, its logs are
- * copied with it. The result is what a crash would leave, from which SQLite recovers.
- */
 const script = `
-const fs = require('node:fs')
-const headOf = (file, length) => {
-  if (!fs.existsSync(file)) return Buffer.alloc(0)
-  const [handle, head] = [fs.openSync(file), Buffer.alloc(length)]
-  fs.readSync(handle, head)
-  fs.closeSync(handle)
-  return head
-}
-const suffixes = ${JSON.stringify(logSuffixes)}
-const logsOf = file => suffixes.filter(end => fs.statSync(file + end, { throwIfNoEntry: false })?.isFile())
-// Readers change the index in -shm, which SQLite builds anew after a crash.
-const stateOf = file => ['', ...logsOf(file)].filter(end => end !== '-shm').map(end => {
-  const { size, mtimeNs } = fs.statSync(file + end, { bigint: true })
-  return [end, size, mtimeNs, headOf(file + end, 100).join()]
-}).join()
-const busy = 'it is being written all the time'
+const snapshot = ${sqliteSnapshotSource}
 async function copy(link, to) {
-  const file = fs.realpathSync(link)
-  const isDatabase = headOf(file, 15).toString() === 'SQLite format 3'
-  for (const end of ['', ...suffixes]) fs.rmSync(to + end, { force: true })
-  const hasWal = isDatabase && fs.existsSync(file + '-wal')
-  const { backup, DatabaseSync } = (hasWal && process.getBuiltinModule('node:sqlite')) || {}
-  if (backup) {
-    const database = new DatabaseSync(file, { readOnly: true })
-    database.exec('pragma busy_timeout = 5000; begin; select count(*) from sqlite_schema')
-    await backup(database, to, { rate: 2 ** 31 - 1 })
-    database.close()
-    return 'copied'
-  }
-  try {
-    const [before, logs] = [stateOf(file), logsOf(file)]
-    if (isDatabase && headOf(file + '-journal', 1).some(Boolean)) return busy
-    for (const end of ['', ...(isDatabase ? logs.filter(end => end === '-wal') : logs)])
-      fs.copyFileSync(file + end, to + end, fs.constants.COPYFILE_FICLONE)
-    const isPlain = !isDatabase && logs.length + logsOf(file).length === 0
-    return isPlain || before === stateOf(file) ? 'copied' : busy
-  } catch (error) {
-    // A log has gone meanwhile.
-    if (error.code === 'ENOENT' && fs.existsSync(file)) return busy
-    throw error
-  }
+  const file = require('node:fs').realpathSync(link)
+  if (snapshot.hasReadableWal(file)) await snapshot.copyAsReader(file, to, 5000)
+  else if (snapshot.isMidCommit(file) || !(await snapshot.copyUnlocked(file, to, 0)))
+    return 'it is being written all the time'
+  return 'copied'
 }
 ;(async () => {
   const outcomes = []
