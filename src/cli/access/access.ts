@@ -3,6 +3,12 @@
  * or as a client peer of its own that stores nothing. Both look the same to the command.
  */
 import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
+import type {
+  ItemRange,
+  KeyRange,
+  LeaveProgress,
+  ServerStatus
+} from '../../platforms/nodejs/control/controlled-peer.ts'
 import type { ChangesOptions } from '../../store/api/changes.ts'
 import type {
   DeleteOptions,
@@ -10,10 +16,9 @@ import type {
   GetOptions,
   GetResult,
   PutOptions,
-  PutResult,
-  RangeOptions
+  PutResult
 } from '../../store/api/requests.ts'
-import type { KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../../store/api/status.ts'
+import type { KeyInfo, KeyPlacement, RingInfo } from '../../store/api/status.ts'
 import type { ImportOptions, ImportResult } from '../../entry/public.ts'
 import type {
   ChangePlan,
@@ -26,22 +31,6 @@ import type { ChangesPage, RangePage } from '../../platforms/nodejs/control/list
 import type { Durable, KeysPage, KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { RingTools } from '../../platforms/nodejs/control/ring-tools.ts'
 import type { BackupAccess } from '../../platforms/nodejs/backup/server-backup.ts'
-import type { BackupStatus } from '../../store/api/backup.ts'
-
-export type ServerStatus = PeerStatus & { readonly backup?: BackupStatus }
-
-/** Which keys to list. */
-export interface KeyRange {
-  readonly prefix?: Uint8Array
-  readonly after?: Uint8Array
-  readonly limit?: number
-}
-
-/** Which items of a list to read. Without a `limit`, all are read. */
-export interface ItemRange extends RangeOptions {
-  readonly from?: Uint8Array | undefined
-  readonly to?: Uint8Array | undefined
-}
 
 /** A peer from a command's point of view; see the methods of the same names in `Peer`. */
 export interface Access extends RingTools {
@@ -72,9 +61,6 @@ export interface Access extends RingTools {
   expireTickets(peer: string, signal: AbortSignal): Promise<ExpireTicketsResult>
   close(): Promise<void>
 }
-
-/** Progress of a leaving peer. */
-export type LeaveProgress = Pick<PeerStatus, 'moves' | 'keys'>
 
 /** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {

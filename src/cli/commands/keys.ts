@@ -2,8 +2,8 @@
  * `dynamesh keys`: the keys that one peer stores. Dynamo has no list of all keys of a cluster: no
  * peer has it.
  */
+import type { KeyRange } from '../../platforms/nodejs/control/controlled-peer.ts'
 import type { KeyInfo } from '../../store/api/status.ts'
-import type { KeyRange } from '../access/access.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode, interruptedCode } from '../shell/outcome/exit-code.ts'

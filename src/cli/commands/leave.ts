@@ -1,7 +1,8 @@
 /** `dynamesh leave`: a local peer hands off its data and leaves for good. */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { LeaveProgress, LocalAccess } from '../access/access.ts'
+import type { LeaveProgress } from '../../platforms/nodejs/control/controlled-peer.ts'
+import type { LocalAccess } from '../access/access.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { printableJson } from '../../store/support/escape.ts'
 import { shellQuoted } from '../shell/invocation/invocation-text.ts'

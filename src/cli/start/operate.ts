@@ -2,8 +2,8 @@
  * What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the
  * control socket.
  */
+import type { ControlledPeer } from '../../platforms/nodejs/control/controlled-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { ControlledPeer } from '../../platforms/nodejs/control/server.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Invocation } from '../shell/invocation/command.ts'
 import { printableJson } from '../../store/support/escape.ts'

@@ -17,6 +17,7 @@ import {
   type WriteOutcome
 } from '../../../dynamo/core/errors.ts'
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
+import { callAt } from '../../../platforms/nodejs/control/calls.ts'
 import { timerDelay } from '../timer-delay.ts'
 import { readBytesMax } from '../../../dynamo/core/limits.ts'
 import { currentAuthor } from '../../../store/support/write-author.ts'
@@ -37,15 +38,6 @@ const answerBytesMax: number = 4 + headBytesMax + readBytesMax
  * How long a peer may be silent beyond the request's timeout: longer than the largest plan takes.
  */
 export const silenceMsDefault: number = 60_000
-/** Operations that may have taken effect even if no answer came. */
-const CHANGES: ReadonlySet<string> = new Set([
-  'put',
-  'putMany',
-  'delete',
-  'evict',
-  'revoke',
-  'expireTickets'
-])
 /** Longest line of a list: more than the largest item takes in base64. */
 const lineCharactersMax: number = 2 * answerBytesMax
 
@@ -68,7 +60,7 @@ export async function call(
   if (signal?.aborted === true)
     throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
   const head = { ...given, via: currentAuthor()?.via }
-  if (signal === undefined || !CHANGES.has(operation))
+  if (signal === undefined || callAt(operation)?.isWrite !== true)
     return ask(socket, operation, encodeFrame(head, value), head, signal)
   const id = randomUUID()
   const answer = ask(socket, operation, encodeFrame({ ...head, id }, value), head)
@@ -260,7 +252,7 @@ function silent({ folder }: ControlSocket, operation: string, silenceMs: number)
 }
 
 function outcomeOf(operation: string): WriteOutcome {
-  return CHANGES.has(operation) || operation.startsWith('import') ? 'indeterminate' : 'none'
+  return callAt(operation)?.isWrite === true ? 'indeterminate' : 'none'
 }
 
 function connectionError(socket: ControlSocket, operation: string, error: Error): StoreError {
