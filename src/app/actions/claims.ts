@@ -17,14 +17,14 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { claimBytesMax } from '../../dynamo/core/limits.ts'
+import { pause } from '../../store/support/pause.ts'
 import {
   answersList,
   claimKey,
   decisionKey,
   keptClaimsKey,
   releaseKey
-} from '../../store/support/action-keys.ts'
-import { pause } from '../../store/support/pause.ts'
+} from '../keys/action-keys.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
 import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'

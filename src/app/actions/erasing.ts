@@ -4,6 +4,7 @@
  */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { pause } from '../../store/support/pause.ts'
 import {
   answersList,
   begunList,
@@ -13,8 +14,7 @@ import {
   inboxList,
   stepKey,
   stuckList
-} from '../../store/support/action-keys.ts'
-import { pause } from '../../store/support/pause.ts'
+} from '../keys/action-keys.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'

@@ -8,7 +8,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
-import { accountRemovalMark } from '../../store/support/removal-keys.ts'
+import { accountRemovalMark } from '../../app/keys/removal-keys.ts'
 import { takenOf } from '../../app/agree/agree.ts'
 import { compare, includes, type Ballot } from '../../app/agree/ballots.ts'
 import {
