@@ -11,7 +11,7 @@
  * a second opener is turned away here, before the engine is touched. Worker threads do not see each
  * other's claims: one storage belongs to one thread.
  */
-import { open, readFile, readdir, realpath, stat } from 'node:fs/promises'
+import { readFile, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../dynamo/core/stored-format.ts'

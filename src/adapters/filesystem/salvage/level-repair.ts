@@ -10,7 +10,7 @@
  * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on
  * its name. On a file system without hard links, the folder must be copied elsewhere for repair.
  */
-import { link, mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { link, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { atomicWrite } from '../atomic-write.ts'

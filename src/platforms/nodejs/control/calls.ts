@@ -197,7 +197,9 @@ export const calls = {
     answer: pages<RangePage>()
   }),
   changes: call({
-    request: (list: Uint8Array, cursor?: string) => ({ head: { key: encoded(list), cursor } }),
+    request: (list: Uint8Array, cursor?: string | null) => ({
+      head: { key: encoded(list), cursor }
+    }),
     serve: ({ peer, head, signal }) =>
       changesPages(peer, keyOf(head), { cursor: textField(head, 'cursor'), signal }),
     // The first page waits for an owner.
