@@ -56,7 +56,7 @@ export class Semaphore {
       signal?.throwIfAborted()
       const abort = (): void => {
         this.#waiters.delete(waiter)
-        reject(signal?.reason)
+        reject(signal?.reason as Error)
         // Lighter work behind this waiter may fit.
         this.#admitWaiters()
       }

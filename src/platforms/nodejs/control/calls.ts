@@ -343,7 +343,8 @@ function keyHead(key: Uint8Array, context: Context, options: GetOptions | Delete
   return { key: encoded(key), context: encoded(context), ...withoutSignal(options) }
 }
 
-function withoutSignal({ signal: _, ...plain }: GetOptions | DeleteOptions): Plain {
+function withoutSignal(options: GetOptions | DeleteOptions): Plain {
+  const { signal: _, ...plain } = options
   return plain
 }
 

@@ -2,7 +2,7 @@
  * The control endpoint of a running peer: what `dynamesh get`, `put` and the others talk to. HTTP
  * over a socket in the data folder; every request is a POST of one frame (`frame.ts`) to
  * `/v1/<operation>`, every error is JSON with the fields of a `StoreError`. It is for commands of
- * the same machine, user and version, not a public interface: nothing listens on the network.
+ * the same machine and user, not a public interface: nothing listens on the network.
  * The operations are the rows of `calls.ts`, and `cancel`, which aborts a running one.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
