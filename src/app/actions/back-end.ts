@@ -12,8 +12,8 @@ import {
   pauseKey,
   stuckList
 } from '../keys/action-keys.ts'
-import { holdUpStop } from '../../store/support/before-stop.ts'
 import { pause } from '../../store/support/pause.ts'
+import { holdUpStop } from '../../store/extension/hooks.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'

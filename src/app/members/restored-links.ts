@@ -3,6 +3,7 @@
  * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
+import { reservedKeys } from '../keys/reserved-keys.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
@@ -12,7 +13,7 @@ import { forEach, type Memberships } from './memberships.ts'
 import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
 
 /** It has the time of the last restore for which that is done, so other starts read no team. */
-const doneKey = '@teams:restored'
+const doneKey = `${reservedKeys.teamState}restored`
 const backoff = { firstMs: 2000, longestMs: 300_000 }
 
 /** Runs until it has succeeded or the signal aborts, and never rejects. */

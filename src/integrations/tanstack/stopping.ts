@@ -4,9 +4,9 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
-import { holdUpStop, type BeforeStop } from '../../store/support/before-stop.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
+import { holdUpStop, type BeforeStop } from '../../store/extension/hooks.ts'
 
 const checkEveryMs = 100
 
