@@ -23,9 +23,14 @@ export class DownloadQueue {
     signal: AbortSignal,
     download: () => Promise<Result>
   ): Promise<Result> {
-    const release = await this.#semaphore.acquire({ key: path, signal }).catch(() => {
-      throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')
-    })
+    const waiting = new AbortController()
+    const abort = (): void =>
+      waiting.abort(new StoreError('ERR_ABORTED', 'The request for the file was aborted.'))
+    signal.addEventListener('abort', abort)
+    if (signal.aborted) abort()
+    const release = await this.#semaphore
+      .acquire({ key: path, signal: waiting.signal })
+      .finally(() => signal.removeEventListener('abort', abort))
     const result = download()
     this.#ends.add(result)
     try {

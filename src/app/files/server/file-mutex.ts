@@ -12,10 +12,11 @@ export class FileMutex {
     const overtaken = new AbortController()
     this.#newest.get(path)?.abort()
     this.#newest.set(path, overtaken)
-    return this.#mutex
-      .run(path, () => work(overtaken.signal))
-      .finally(() => {
-        if (this.#newest.get(path) === overtaken) this.#newest.delete(path)
-      })
+    const result = this.#mutex.run(path, () => work(overtaken.signal))
+    const forget = (): void => {
+      if (this.#newest.get(path) === overtaken) this.#newest.delete(path)
+    }
+    result.then(forget, forget)
+    return result
   }
 }
