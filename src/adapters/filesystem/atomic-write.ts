@@ -12,11 +12,8 @@ import { syncFile, syncFolder } from './make-folder.ts'
 type Content = string | AsyncIterable<Uint8Array> | ((draft: FileHandle) => Promise<void>)
 
 interface AtomicWriteOptions {
-  /**
-   * How the draft's path begins, on the target's file system. A random part and `.partial` follow.
-   * By default, the draft lies beside the target.
-   */
-  readonly draftPrefix?: string
+  /** An unused path on the target's file system. By default, a `.partial` file beside the target. */
+  readonly draft?: string
   /** By default, only the owner may read the file. */
   readonly mode?: number
   /** Gives the draft its final name. The default, `rename`, replaces a file or a symbolic link. */
@@ -30,9 +27,12 @@ const bufferBytes = 1024 * 1024
 export async function atomicWrite(
   target: string,
   content: Content,
-  { draftPrefix = `${target}.`, mode = 0o600, publish = rename }: AtomicWriteOptions = {}
+  {
+    draft = `${target}.${randomUUID()}.partial`,
+    mode = 0o600,
+    publish = rename
+  }: AtomicWriteOptions = {}
 ): Promise<void> {
-  const draft = `${draftPrefix}${randomUUID()}.partial`
   try {
     // A stream that opens the draft itself could do so after a refused body has had it deleted.
     await writeAndClose(await open(draft, 'wx', mode), content)

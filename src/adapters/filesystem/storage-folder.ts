@@ -13,6 +13,7 @@
  */
 import { readFile, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { randomUUID } from 'node:crypto'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { readableSince, storedLabel, unknownFormatError } from '../../dynamo/core/stored-format.ts'
 import { atomicWrite } from './atomic-write.ts'
@@ -155,8 +156,8 @@ async function isUnclaimed(path: string): Promise<boolean> {
 
 /** A crash leaves either no format file or a whole one. */
 async function writeFormat(path: string, text: string): Promise<void> {
-  const draftPrefix = join(path, `${FORMAT_DRAFT}.`)
-  await atomicWrite(join(path, FORMAT_FILE), text, { draftPrefix, mode: 0o666 })
+  const draft = join(path, `${FORMAT_DRAFT}.${randomUUID()}`)
+  await atomicWrite(join(path, FORMAT_FILE), text, { draft, mode: 0o666 })
   await syncFolder(dirname(path))
 }
 

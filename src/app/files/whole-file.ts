@@ -1,8 +1,9 @@
 /** A folder of files under Node.js, whose atomic writes keep their drafts in `.drafts`. */
 import { readdir, rm, stat } from 'node:fs/promises'
-import { dirname, join, sep } from 'node:path'
+import { dirname, join } from 'node:path'
 import { atomicWrite } from '../../adapters/filesystem/atomic-write.ts'
 import { makePrivateFolder } from '../../adapters/filesystem/make-folder.ts'
+import { randomHex } from './pieces.ts'
 
 const dayMs = 86_400_000
 
@@ -13,11 +14,11 @@ export async function atomicWriteIn(
   parts: AsyncIterable<Uint8Array> | string,
   publish: (draft: string, target: string) => Promise<void>
 ): Promise<void> {
-  const drafts = join(root, '.drafts')
-  await makePrivateFolder(drafts)
+  const draft = join(root, '.drafts', randomHex(16))
+  await makePrivateFolder(dirname(draft))
   await atomicWrite(target, parts, {
-    draftPrefix: drafts + sep,
-    publish: async draft => {
+    draft,
+    publish: async () => {
       await makePrivateFolder(dirname(target))
       await publish(draft, target)
     }

@@ -7,18 +7,10 @@
  */
 export class Mutex {
   #last: Promise<void> = Promise.resolve()
-  #pending = 0
-
-  /** How many calls run or wait. */
-  get pending(): number {
-    return this.#pending
-  }
 
   run<Result>(work: () => Promise<Result>): Promise<Result> {
-    const release = (): void => void this.#pending--
-    this.#pending++
     const result = this.#last.then(work)
-    this.#last = result.then(release, release)
+    this.#last = result.then(ignore, ignore)
     return result
   }
 
@@ -28,28 +20,36 @@ export class Mutex {
   }
 }
 
+function ignore(): void {}
+
+interface Queue {
+  last: Promise<unknown>
+  pending: number
+}
+
 /** A mutex for each key. A key takes memory only while it has calls. */
 export class KeyedMutex<Key> {
-  readonly #mutexes = new Map<Key, Mutex>()
+  readonly #queues = new Map<Key, Queue>()
 
   /** How many calls with this key run or wait. */
   pending(key: Key): number {
-    return this.#mutexes.get(key)?.pending ?? 0
+    return this.#queues.get(key)?.pending ?? 0
   }
 
   run<Result>(key: Key, work: () => Promise<Result>): Promise<Result> {
-    const mutex = this.#mutexes.get(key) ?? new Mutex()
-    this.#mutexes.set(key, mutex)
-    const result = mutex.run(work)
-    const dropIfIdle = (): void => {
-      if (mutex.pending === 0) this.#mutexes.delete(key)
-    }
-    result.then(dropIfIdle, dropIfIdle)
+    const queue: Queue = this.#queues.get(key) ?? { last: Promise.resolve(), pending: 0 }
+    this.#queues.set(key, queue)
+    queue.pending++
+    const begin = (): Promise<Result> => work()
+    const result = queue.last.then(begin, begin).finally(() => {
+      if (--queue.pending === 0) this.#queues.delete(key)
+    })
+    queue.last = result
     return result
   }
 
   /** Resolves when the calls made so far have ended, with any key. It never rejects. */
   async settled(): Promise<void> {
-    await Promise.all(Array.from(this.#mutexes.values(), mutex => mutex.settled()))
+    await Promise.allSettled(Array.from(this.#queues.values(), ({ last }) => last))
   }
 }

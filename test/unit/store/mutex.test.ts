@@ -15,7 +15,6 @@ test('calls run one at a time in arrival order, and none begins synchronously', 
   expect(steps).toEqual([])
   await mutex.settled()
   expect(steps.join('')).toBe('aabbcc')
-  expect(mutex.pending).toBe(0)
 })
 
 test('a failure reaches only its caller, also one that is thrown synchronously', async () => {

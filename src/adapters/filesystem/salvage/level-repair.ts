@@ -148,8 +148,8 @@ export class LevelRepair {
   async name(manifest: string): Promise<void> {
     const rows = join(this.#folder, rowsFolder)
     await syncFolder(rows)
-    const draftPrefix = join(this.bench, currentFile)
-    await atomicWrite(join(rows, currentFile), `${manifest}\n`, { draftPrefix, mode: 0o666 })
+    const draft = join(this.bench, currentFile)
+    await atomicWrite(join(rows, currentFile), `${manifest}\n`, { draft, mode: 0o666 })
   }
 
   /**
