@@ -1,7 +1,9 @@
 /** The deadlines, the retries and the concurrency of all calls to a bucket or to a backup folder. */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
-import { Slots } from './slots.ts'
-import { backoffMs, pause, realSurroundings, type Surroundings } from './surroundings.ts'
+import { pause } from './pause.ts'
+import { Semaphore } from './semaphore.ts'
+import { realSurroundings, type Surroundings } from './surroundings.ts'
 
 export interface Attempt {
   /** Aborts at the deadline. */
@@ -45,7 +47,7 @@ export const isTransient = (error: unknown): error is StoreError =>
   isStoreError(error) && error.details['transient'] !== undefined
 
 export class BucketCalls {
-  readonly #slots: Slots
+  readonly #semaphore: Semaphore
   readonly #surroundings: Surroundings
   readonly #attempts = new Set<AbortController>()
   #isClosed = false
@@ -54,10 +56,10 @@ export class BucketCalls {
   #factorMin = 1
 
   constructor(
-    slots: Slots = new Slots(requestsAtOnce),
+    semaphore: Semaphore = new Semaphore(requestsAtOnce),
     surroundings: Surroundings = realSurroundings
   ) {
-    this.#slots = slots
+    this.#semaphore = semaphore
     this.#surroundings = surroundings
   }
 
@@ -72,8 +74,8 @@ export class BucketCalls {
       } catch (error) {
         if (!isTransient(error) || number === deadlineFactors.length) throw error
         const backoff = backoffs[error.details['transient'] as keyof typeof backoffs]
-        const pauseMs = backoffMs(this.#surroundings, number, backoff)
-        await pause(this.#surroundings, pauseMs, new AbortController().signal)
+        const pauseMs = jitteredBackoffMs(this.#surroundings, number, backoff)
+        await pause(this.#surroundings, pauseMs)
       }
     }
     throw closedError()
@@ -111,8 +113,8 @@ export class BucketCalls {
     signal.addEventListener('abort', () => aborted.reject(signal.reason))
     this.#attempts.add(controller)
     progressed()
-    // A call that ignores its signal, as one to a hanging disk does, keeps its slot until it ends.
-    const answered = this.#slots.run(async () => {
+    // A call that ignores its signal, as one to a hanging disk does, keeps its permit until it ends.
+    const answered = this.#semaphore.run(async () => {
       const startMs = surroundings.monotonicMs()
       isQueued = false
       progressed()

@@ -211,7 +211,7 @@ passed(`the bill and the photo are through after ${secondsSince(backAtMs)}`)
 for (const [id, waiter] of ledger) {
   await poll(`the hooks of ${id}`, () => [waiter, 'cyd'].every(by => hooked.has(`${id} by ${by}`)))
   const lines = await historyOf(cloud.orders, id).lines()
-  const authors = lines.filter(({ after }) => after?.billed === 0).map(({ user }) => user)
+  const authors = lines.filter(({ after }) => after?.billed !== 1).map(({ user }) => user)
   assert.deepEqual(authors, ['cyd', waiter], id)
 }
 // Without the box, only what has reached the cloud's disks can answer.
