@@ -119,7 +119,9 @@ test(
     await until(() => hooked.has('1 by ben') && hooked.has('1 by cyd'))
     const lines = await historyOf(cloud.orders, '1').lines()
     expect(lines.map(({ user }) => user)).toEqual(['cyd', 'ben'])
-    await eventually(async () => expect(await cloud.dishes.keys()).toEqual(['north:1', 'north:delivery']))
+    await eventually(async () =>
+      expect(await cloud.dishes.keys()).toEqual(['north:1', 'north:delivery'])
+    )
   }
 )
 
