@@ -7,8 +7,9 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
+import { createRequire } from 'node:module'
 import { delimiter, join } from 'node:path'
-import { chromium } from 'playwright'
+import type * as Playwright from 'playwright'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -23,6 +24,15 @@ export const chromiumFlags: readonly string[] = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync'
+]
+
+/**
+ * A tab of a test ends before most of what V8 optimizes has paid off, so V8 waits ten times as
+ * long.
+ */
+export const thriftyFlags: readonly string[] = [
+  ...chromiumFlags,
+  '--js-flags=--invocation-count-for-maglev=4000 --invocation-count-for-turbofan=30000 --no-flush-bytecode'
 ]
 
 const systemNames = [
@@ -42,17 +52,18 @@ const systemPaths = [
 ]
 
 /** Paths where a browser may be, best first. */
-function candidates(environment: Environment): string[] {
+function* candidates(environment: Environment): Generator<string | undefined, void> {
   const only = environment['DYNAMESH_TEST_BROWSERS']
-  if (only !== undefined) return only.split(delimiter)
+  if (only !== undefined) return yield* only.split(delimiter)
   const named = [environment['CHROME_PATH'], environment['CHROMIUM_PATH']]
   const folders = (environment['PATH'] ?? '').split(delimiter)
   const onPath = folders.flatMap(folder => systemNames.map(name => join(folder, name)))
   // Chromium without its user interface, which takes four tenths of a test's processor time.
   const shells = folders.map(folder => join(folder, 'chromium-headless-shell'))
-  return [...named, ...shells, ...systemPaths, ...onPath, chromium.executablePath()].filter(
-    (path): path is string => path !== undefined && path !== ''
-  )
+  yield* [...named, ...shells, ...systemPaths, ...onPath]
+  // Loading Playwright takes a second, and every start of Vitest looks for the browser.
+  const { chromium } = createRequire(import.meta.url)('playwright') as typeof Playwright
+  yield chromium.executablePath()
 }
 
 function isExecutable(path: string): boolean {
@@ -66,7 +77,9 @@ function isExecutable(path: string): boolean {
 
 /** The path of an installed Chromium, or `undefined`. */
 export function findBrowser(environment: Environment = process.env): string | undefined {
-  return candidates(environment).find(path => path !== '' && isExecutable(path))
+  for (const path of candidates(environment))
+    if (path !== undefined && isExecutable(path)) return path
+  return undefined
 }
 
 /** The commands that would install a browser here, in the order in which they are worth trying. */

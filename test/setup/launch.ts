@@ -9,16 +9,7 @@ import {
   type LaunchOptions,
   type Page
 } from 'playwright'
-import { chromiumFlags, ensureBrowser } from './browser.ts'
-
-/**
- * A tab of a test ends before most of what V8 optimizes has paid off, so V8 waits ten times as
- * long.
- */
-export const thriftyFlags: readonly string[] = [
-  ...chromiumFlags,
-  '--js-flags=--invocation-count-for-maglev=4000 --invocation-count-for-turbofan=30000 --no-flush-bytecode'
-]
+import { ensureBrowser, thriftyFlags } from './browser.ts'
 
 export function launchOptions(flags: readonly string[] = []): LaunchOptions {
   return { executablePath: ensureBrowser(), args: [...thriftyFlags, ...flags] }

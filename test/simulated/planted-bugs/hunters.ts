@@ -38,6 +38,7 @@ type Run = readonly [kind: RunKind, ...faults: string[]]
 export class Control {
   readonly #planting: Planting
   readonly #results = new Map<string, Promise<boolean>>()
+  readonly #resultsAlone = new Map<string, Promise<boolean>>()
   /** The tests and seeds that have failed without a bug. */
   readonly failures: string[] = []
 
@@ -49,10 +50,18 @@ export class Control {
   passesTest(file: string, title: string | undefined): Promise<boolean> {
     return this.#once(title === undefined ? file : `${file}: ${title}`, async () => {
       // A test may need those before it, so the whole file has the last word.
-      const isGoodAlone =
-        title !== undefined && (await runTests(this.#planting, file, title)).isGood
+      const isGoodAlone = title !== undefined && (await this.passesAlone(file, title))
       return isGoodAlone || (await runTests(this.#planting, file)).isGood
     })
+  }
+
+  /** False also for a healthy test that needs those before it, so it adds to no `failures`. */
+  passesAlone(file: string, title: string): Promise<boolean> {
+    const name = `${file}: ${title}`
+    const result =
+      this.#resultsAlone.get(name) ?? runTests(this.#planting, file, title).then(run => run.isGood)
+    this.#resultsAlone.set(name, result)
+    return result
   }
 
   passesSeed(seed: number, run: Run): Promise<boolean> {
@@ -73,14 +82,29 @@ export class Control {
   }
 }
 
-/** True when a test of `npm test` passes without the bug, and fails with it. */
-export async function isFoundBy(
+export interface TestCatch {
+  readonly isFound: boolean
+  /** The test that failed; `undefined` when the file failed outside of its tests. */
+  readonly title: string | undefined
+}
+
+/**
+ * Looks in `file` for a test that passes without the bug, and fails with it. The test that found
+ * the bug last time (`savedTitle`) is tried alone first, which saves running those before it.
+ */
+export async function testThatFinds(
   planting: Planting,
-  test: string,
-  control: Control
-): Promise<boolean> {
-  const { exitCode, failedTitle } = await runTests(planting, test)
-  return exitCode === 1 && control.passesTest(test, failedTitle)
+  file: string,
+  control: Control,
+  savedTitle?: string
+): Promise<TestCatch> {
+  if (savedTitle !== undefined) {
+    const { failedTitle } = await runTests(planting, file, savedTitle)
+    if (failedTitle !== undefined && (await control.passesAlone(file, savedTitle)))
+      return { isFound: true, title: savedTitle }
+  }
+  const { exitCode, failedTitle: title } = await runTests(planting, file)
+  return { isFound: exitCode === 1 && (await control.passesTest(file, title)), title }
 }
 
 /** A file that is not there fails too, so it never passes the control. */

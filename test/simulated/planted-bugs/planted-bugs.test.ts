@@ -13,7 +13,7 @@ import { dayChecks } from '../app/day/scene.ts'
 import { excuses as ruleExcuses } from '../app/rules/rules-run.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
-import { Control, isFoundBy, isOfCheck, runKindOf, seedThatFinds } from './hunters.ts'
+import { Control, isOfCheck, runKindOf, seedThatFinds, testThatFinds } from './hunters.ts'
 import type { PlantedBug } from './planted-bug.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import { occurrences, plant, type Planting } from './planting.ts'
@@ -127,9 +127,12 @@ describe('what counts as a catch', { timeout: timeoutMs }, () => {
     write(unplanted, 'broken', false)
     write(planting, 'broken', false)
     const control = new Control(unplanted)
-    expect(await isFoundBy(planting, 'unit/finding.test.ts', control)).toBe(true)
-    expect(await isFoundBy(planting, 'unit/broken.test.ts', control)).toBe(false)
-    expect(await isFoundBy(planting, 'unit/missing.test.ts', control)).toBe(false)
+    const finds = async (name: string, savedTitle?: string): Promise<boolean> =>
+      (await testThatFinds(planting, `unit/${name}.test.ts`, control, savedTitle)).isFound
+    expect(await finds('finding', 'it')).toBe(true)
+    expect(await finds('finding', 'a title that has changed')).toBe(true)
+    expect(await finds('broken', 'it')).toBe(false)
+    expect(await finds('missing')).toBe(false)
     expect(control.failures).toEqual(['unit/broken.test.ts: it', 'unit/missing.test.ts'])
   })
 

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { goSettings } from '../../setup/go-settings.ts'
 import type { PlantedBug } from './planted-bug.ts'
 
 const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
@@ -75,10 +76,8 @@ export function compilerErrors({ folder }: Planting, { file }: PlantedBug): stri
   const options = ['--noEmit', '--noUnusedLocals', 'false', '--noUnusedParameters', 'false']
   const { status, stdout } = spawnSync(
     process.execPath,
-    [compiler, '-p', join(folder, 'src', 'dynamo', 'protocol'), ...options],
-    {
-      encoding: 'utf8'
-    }
+    [compiler, '-p', join(folder, 'src', 'dynamo', 'protocol'), ...options, '--checkers', '1'],
+    { encoding: 'utf8', env: { ...goSettings, ...process.env } }
   )
   return status === 0 ? '' : stdout.trim()
 }

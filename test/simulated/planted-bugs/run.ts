@@ -10,15 +10,15 @@
  *   --devices      searches with the runs on devices, also for a bug that has a test
  *   --tenth        every tenth bug, with 200 seeds at most; each commit takes the next tenth
  *   --by seed      only the bugs that a seed finds, or with `test` the others
- *   --keep         writes down which seed found which bug
+ *   --keep         writes down which seed or test found which bug
  *
- * A bug that seeds rarely reach is found by a test (`foundBy`). Seeds that found bugs before
- * (`finding-seeds.json`) are tried first; `npm test` runs them all. A test or a seed finds a bug
- * only if it passes without the bug. Exits with 1 when one of them does not, or when a bug was not
- * found.
+ * A bug that seeds rarely reach is found by a test file (`foundBy`). The seeds and the tests that
+ * found bugs before (`finding-seeds.json`, `finding-tests.json`) are tried first. A test or a seed
+ * finds a bug only if it passes without the bug. Exits with 1 when one of them does not, or when a
+ * bug was not found.
  */
 import { spawnSync } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
+import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import {
@@ -29,7 +29,8 @@ import {
 } from '../app/day/scene.ts'
 import { checkersOf } from './checker-names.ts'
 import findingSeeds from './finding-seeds.json' with { type: 'json' }
-import { Control, isFoundBy, runKindOf, seedThatFinds, type Catch } from './hunters.ts'
+import findingTests from './finding-tests.json' with { type: 'json' }
+import { Control, runKindOf, seedThatFinds, testThatFinds, type Catch } from './hunters.ts'
 import type { PlantedBug } from './planted-bug.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import { compilerErrors, plant, type Planting } from './planting.ts'
@@ -53,6 +54,7 @@ const range =
   Array.from({ length: values.tenth ? 200 : seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
+const knownTitles: Record<string, string> = { ...findingTests }
 const turn = values.tenth ? commitsSoFar() % 10 : undefined
 const named = plantedBugs.filter(
   ({ name, beside, foundBy }, index) =>
@@ -79,11 +81,6 @@ if (isUsable) {
   for (const failure of control.failures) console.log(`without any bug, ${failure} fails`)
   const seconds = (performance.now() - startedAt) / 1000
   console.log(`\n${found} of ${bugs.length} planted bugs were found, in ${seconds.toFixed(0)} s`)
-  if (values.keep && !values.devices)
-    await writeFile(
-      new URL('finding-seeds.json', import.meta.url),
-      `${JSON.stringify(sorted(known), undefined, 2)}\n`
-    )
   process.exitCode = control.failures.length === 0 && found === bugs.length ? 0 : 1
 } else {
   console.error(
@@ -98,14 +95,12 @@ function commitsSoFar(): number {
   return Number(spawnSync('git', ['rev-list', '--count', 'HEAD'], { encoding: 'utf8' }).stdout)
 }
 
-/** Sorts by name, and drops the seeds of bugs that are no longer listed. */
-function sorted(seedsByBug: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
+/** Sorts by name, and drops the bugs that are no longer listed. */
+function save(file: string, byBug: Readonly<Record<string, number | string>>): void {
   const names = new Set(plantedBugs.map(({ name }) => name))
-  return Object.fromEntries(
-    Object.entries(seedsByBug)
-      .filter(([name]) => names.has(name))
-      .sort()
-  )
+  const entries = Object.entries(byBug).filter(([name]) => names.has(name))
+  const text = JSON.stringify(Object.fromEntries(entries.sort()), undefined, 2)
+  writeFileSync(new URL(file, import.meta.url), `${text}\n`)
 }
 
 /** The seeds that found bugs in the same kind of run as this bug has, its own seed first. */
@@ -125,8 +120,13 @@ async function huntAll(control: Control): Promise<number> {
   const work = async (): Promise<void> => {
     const planting = plant(undefined)
     try {
-      for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift())
+      for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
         if (await huntOne(planting, bug, control)) found += 1
+        if (!values.keep || values.devices) continue
+        // After each bug, so that an interrupted run keeps what it has found.
+        save('finding-seeds.json', known)
+        save('finding-tests.json', knownTitles)
+      }
     } finally {
       planting.remove()
     }
@@ -142,19 +142,7 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
     console.log(line(bug.name, '-', '-', `does not compile: ${errors}`))
     return false
   }
-  if (bug.foundBy !== undefined) {
-    delete known[bug.name]
-    const isFound = await isFoundBy(planting, bug.foundBy, control)
-    console.log(
-      line(
-        bug.name,
-        'test',
-        '-',
-        isFound ? bug.foundBy : `NOT FOUND by ${bug.foundBy}: ${bug.breaks}`
-      )
-    )
-    return isFound
-  }
+  if (bug.foundBy !== undefined) return huntByTest(planting, bug, bug.foundBy, control)
   const days = [
     [bug.hooks, firstSeedWithHooks],
     [bug.stream, firstSeedWithStream],
@@ -169,6 +157,22 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
   else known[bug.name] = caught.seed
   tell(bug, caught)
   return caught.seed !== undefined
+}
+
+async function huntByTest(
+  planting: Planting,
+  { name, breaks }: PlantedBug,
+  file: string,
+  control: Control
+): Promise<boolean> {
+  const startedAt = performance.now()
+  const { isFound, title } = await testThatFinds(planting, file, control, knownTitles[name])
+  delete known[name]
+  if (isFound && title !== undefined) knownTitles[name] = title
+  else delete knownTitles[name]
+  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1)
+  console.log(line(name, 'test', seconds, isFound ? file : `NOT FOUND by ${file}: ${breaks}`))
+  return isFound
 }
 
 function tell({ name, breaks, beside }: PlantedBug, { seed, problems, ms }: Catch): void {
