@@ -5,16 +5,16 @@
  * simulated whole clusters under virtual time
  * nodejs    real sockets, disks and processes
  * browser   parts of the library in a real Chromium
- * package   the packed tarball, the tools and the repository's own rules: one file at a time
- * e2e       real processes and real tabs: two files at a time, each with its own
+ * package   the packed tarball, the tools and the repository's own rules
+ * e2e       real processes and real tabs
  */
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { playwright } from '@vitest/browser-playwright'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { findBrowser, thriftyFlags } from './test/setup/browser.ts'
+import { garbageFlags } from './test/setup/cpu-settings.ts'
 import { patienceMs } from './test/setup/patience.ts'
-import { WaitingFirst } from './test/setup/waiting-first.ts'
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const entries = [
@@ -53,24 +53,20 @@ const sharedProcess = {
   experimental: { viteModuleRunner: false, nodeLoader: false }
 }
 
-/** These projects have equal settings, so that one run shares its processes among them. */
+/**
+ * All projects but `browser` share one queue with this many workers. Many tests wait for other
+ * processes. Left to itself, Vitest keeps a core free, which on two cores is half of the machine.
+ */
+const maxWorkers = Math.max(3, availableParallelism() - 1)
+
 const underNodejs = (name: string): TestProjectInlineConfiguration => ({
   extends: true,
   test: {
     name,
     environment: 'node',
     include: [`test/${name}/**/*.test.ts`],
-    // Many tests wait for other processes. Left to itself, Vitest keeps a core free, which on two
-    // cores is half of the machine.
-    maxWorkers: Math.max(3, availableParallelism() - 1),
-    // A simulated cluster leaves much garbage. Collecting it less often, and without helper
-    // threads, takes less CPU time.
-    execArgv: [
-      '--min-semi-space-size=64',
-      '--max-semi-space-size=64',
-      '--initial-old-space-size=512',
-      '--single-threaded-gc'
-    ],
+    maxWorkers,
+    execArgv: [...garbageFlags],
     testTimeout: 60_000,
     // This only ends a hook that hangs. On a busy disk, removing a copy of the sources takes longer
     // than Vitest's default of 10 seconds.
@@ -92,9 +88,8 @@ export default defineConfig({
   },
   server: { host: '127.0.0.1' },
   test: {
-    sequence: { sequencer: WaitingFirst },
     expect: { poll: { timeout: patienceMs } },
-    tags: [{ name: 'long', description: 'Left out by `npm test`; `npm test -- --long` runs it.' }],
+    tags: [{ name: 'long', description: 'Left out by `npm test`. CI runs these in rotation.' }],
     projects: [
       underNodejs('unit'),
       underNodejs('simulated'),
@@ -105,7 +100,7 @@ export default defineConfig({
         test: {
           name: 'browser',
           include: ['test/browser/**/*.test.ts'],
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 1 },
           globalSetup: [at('test/setup/network-relay.ts'), at('test/setup/simulated-runs.ts')],
           // This only ends a test that hangs. On a busy disk, IndexedDB can take a minute.
           testTimeout: 300_000,
@@ -130,8 +125,7 @@ export default defineConfig({
           name: 'package',
           environment: 'node',
           include: ['test/package/**/*.test.ts'],
-          fileParallelism: false,
-          sequence: { groupOrder: 1 },
+          maxWorkers,
           ...sharedProcess,
           testTimeout: 300_000,
           hookTimeout: 300_000
@@ -143,8 +137,7 @@ export default defineConfig({
           name: 'e2e',
           environment: 'node',
           include: ['test/e2e/**/*.test.ts'],
-          maxWorkers: 2,
-          sequence: { groupOrder: 2 },
+          maxWorkers,
           ...sharedProcess,
           testTimeout: 180_000,
           hookTimeout: 180_000

@@ -410,6 +410,7 @@ describe('the code of the pages', () => {
     const flags = [
       '--ignoreConfig',
       '--noEmit',
+      '--singleThreaded',
       '--strict',
       '--exactOptionalPropertyTypes',
       '--skipLibCheck',
@@ -453,6 +454,7 @@ describe('the declarations of', () => {
       const strict = [
         '--ignoreConfig',
         '--noEmit',
+        '--singleThreaded',
         '--strict',
         '--skipDefaultLibCheck',
         '--types',

@@ -7,7 +7,7 @@ import {
   type Report,
   toolTally,
   vitestTally
-} from '../setup/tally.ts'
+} from '../setup/runner/tally.ts'
 
 const report = (numbers: Partial<Report>): Report => ({
   success: true,

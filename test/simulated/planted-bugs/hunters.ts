@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { garbageFlags } from '../../setup/cpu-settings.ts'
 import { withoutLongTests } from '../../setup/sample.ts'
 import { checkersOf } from './checker-names.ts'
 import type { HuntMessage, RunKind } from './hunt.ts'
@@ -163,7 +164,7 @@ function hunt({ folder, env }: Planting, seeds: readonly number[], run: Run): Pr
   const startedAt = performance.now()
   return new Promise(resolve => {
     const child = fork(script, [folder, seeds.join(), ...run], {
-      execArgv: [`--max-old-space-size=${heapMebibytesMax}`],
+      execArgv: [...garbageFlags, `--max-old-space-size=${heapMebibytesMax}`],
       env,
       silent: true
     })

@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { checkers, excuses } from '../../../src/simulation/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
 import { readText } from '../../setup/project.ts'
-import { long, sampleOf } from '../../setup/sample.ts'
+import { isLong, long, sampleOf } from '../../setup/sample.ts'
 import { dayChecks } from '../app/day/scene.ts'
 import { excuses as ruleExcuses } from '../app/rules/rules-run.ts'
 import { checkersOf } from './checker-names.ts'
@@ -100,7 +100,8 @@ describe('the simulator finds planted bugs', () => {
     expect(checkersOf(await problemsOf(bugNamed(name)))).toContain(checker)
   })
 
-  test.each(plantedBugs.filter(({ check }) => check !== undefined))(
+  // Too many for one share of the long tests. CI has them in the rotation of the planted bugs.
+  test.runIf(isLong).each(plantedBugs.filter(({ check }) => check !== undefined))(
     '$name: $check',
     { timeout: timeoutMs, ...long },
     async bug => {

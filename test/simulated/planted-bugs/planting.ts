@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { goSettings } from '../../setup/go-settings.ts'
+import { goSettings } from '../../setup/cpu-settings.ts'
 import type { PlantedBug } from './planted-bug.ts'
 
 const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))

@@ -17,10 +17,10 @@
  * finds a bug only if it passes without the bug. Exits with 1 when one of them does not, or when a
  * bug was not found.
  */
-import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { commitCount } from '../../setup/commit-count.ts'
 import {
   firstSeedWithHooks,
   firstSeedWithRules,
@@ -55,7 +55,7 @@ const range =
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
 const knownTitles: Record<string, string> = { ...findingTests }
-const turn = values.tenth ? commitsSoFar() % 10 : undefined
+const turn = values.tenth ? commitCount() % 10 : undefined
 const named = plantedBugs.filter(
   ({ name, beside, foundBy }, index) =>
     (values.by === undefined || values.by === (foundBy === undefined ? 'seed' : 'test')) &&
@@ -88,11 +88,6 @@ if (isUsable) {
       `N]\n${plantedBugs.map(({ name }) => `  ${name}`).join('\n')}`
   )
   process.exitCode = 2
-}
-
-/** 0 outside a clone. */
-function commitsSoFar(): number {
-  return Number(spawnSync('git', ['rev-list', '--count', 'HEAD'], { encoding: 'utf8' }).stdout)
 }
 
 /** Sorts by name, and drops the bugs that are no longer listed. */

@@ -78,7 +78,7 @@ async function runFailedSeeds(
     operations,
     tabs: true
   }))
-  // `npm test` takes the latest: a seed repeats its fault only until the protocol's timing changes.
+  // CI takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
   const all = [
     ...kept.map(({ found: _found, ...options }) => options),

@@ -1,0 +1,75 @@
+/** Which test files each command runs, and in which order. */
+import { projectFiles, readText } from '../project.ts'
+import { testsOfPromises } from './promises.ts'
+
+/** How long each file takes in a whole run, without its long tests. A new file has no entry. */
+export type FileSeconds = Readonly<Record<string, number>>
+
+/**
+ * The folders of `test/` that are Vitest projects. Those that mostly wait for other processes come
+ * first, while there is other work for the cores.
+ */
+export const projects: readonly string[] = [
+  'e2e',
+  'package',
+  'browser',
+  'nodejs',
+  'simulated',
+  'unit'
+]
+
+/** Each long test runs once in this many commits. */
+export const longShares = 30
+
+export const projectOf = (file: string): string => file.split('/')[1] ?? ''
+
+export function testFiles(): readonly string[] {
+  return projects.flatMap(project => projectFiles(`test/${project}/**/*.test.ts`))
+}
+
+/**
+ * `npm test` takes the quicker half of the files, the new ones, and the tests of the promises.
+ * Unlike a limit in seconds, a half does not depend on the machine that recorded the times. The
+ * project `browser` is slow to start, so it stays together in the rest.
+ */
+export function tiersOf(
+  files: readonly string[],
+  seconds: FileSeconds
+): { readonly first: readonly string[]; readonly rest: readonly string[] } {
+  const times = Object.values(seconds).toSorted((a, b) => a - b)
+  const median = times[Math.floor(times.length / 2)] ?? 0
+  const ofPromises = Object.values(testsOfPromises).flat()
+  const isFirst = (file: string): boolean =>
+    ofPromises.includes(file) || (projectOf(file) !== 'browser' && (seconds[file] ?? 0) <= median)
+  return { first: files.filter(isFirst), rest: files.filter(file => !isFirst(file)) }
+}
+
+/** A file marks tests with `long` from `sample.ts` or, inside a browser, with the tag itself. */
+export function hasLongTests(file: string): boolean {
+  return /^import \{[^}]*\blong\b[^}]*\} from '.*\/sample\.ts'|tags: \['long'\]/m.test(
+    readText(file)
+  )
+}
+
+/**
+ * The files whose long tests belong to this share. A share takes whole files, because a long test
+ * may go on from the state that the tests before it have left.
+ */
+export function longShare(files: readonly string[], share: number): readonly string[] {
+  return files.filter(hasLongTests).filter((_, index) => index % longShares === share % longShares)
+}
+
+/**
+ * The longest files go first, so that none is left to run alone at the end. Those that take less
+ * than a fiftieth of the whole stay with their project: Vitest reuses a worker only within a
+ * project, and a new worker spends seconds on loading and optimizing the same code again.
+ */
+export function longestFirst(files: readonly string[], seconds: FileSeconds): readonly string[] {
+  const total = files.reduce((sum, file) => sum + (seconds[file] ?? 0), 0)
+  const threshold = total / 50
+  // A new file may be slow, so it leads its project.
+  const timeOf = (file: string): number => seconds[file] ?? threshold
+  const groupOf = (file: string): number =>
+    timeOf(file) > threshold ? -1 : projects.indexOf(projectOf(file))
+  return files.toSorted((a, b) => groupOf(a) - groupOf(b) || timeOf(b) - timeOf(a))
+}

@@ -1,0 +1,26 @@
+/**
+ * The test files that `npm test` runs however slow they are: some for each promise in
+ * `docs/design/guarantees.md`. Each key quotes its promise.
+ */
+export const testsOfPromises: Readonly<Record<string, readonly string[]>> = {
+  'A device always takes a write': ['test/e2e/offline.test.ts'],
+  '"on the server" is not lost': [
+    'test/nodejs/adapters/filesystem-crash.test.ts',
+    'test/nodejs/cli/processes.test.ts',
+    'test/simulated/simulation/crash-points.test.ts'
+  ],
+  'goes on when any one is lost': ['test/nodejs/app/server/machines.test.ts'],
+  'A lost machine loses nothing': ['test/nodejs/store/backup/lost-machine.test.ts'],
+  'Nobody gets in who was not invited': [
+    'test/nodejs/store/secret.test.ts',
+    'test/nodejs/app/teams/ended-rights.test.ts'
+  ],
+  'Concurrent writes are all kept': ['test/e2e/tabs.test.ts'],
+  'never conflicts with what its writer has read': ['test/simulated/dynamo/siblings.test.ts'],
+  'A deleted value stays deleted': ['test/simulated/dynamo/deletes.test.ts'],
+  'All copies converge': ['test/simulated/dynamo/anti-entropy.test.ts'],
+  'Browsers alone': ['test/simulated/dynamo/friends/friends.test.ts'],
+  'An action gets one answer': ['test/simulated/app/rules/once.test.ts'],
+  'A change that the server takes': ['test/nodejs/app/jobs/changes.test.ts'],
+  'Servers come and go': ['test/simulated/dynamo/paper/section-4-9-adding-and-removing.test.ts']
+}
