@@ -4,10 +4,10 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
-import { backedUp } from '../../store/support/backed-up.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
 import type { Lane } from '../runtime/lanes.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { currentAuthor } from '../../store/support/write-author.ts'
+import { currentAuthor } from '../../store/extension/write-author.ts'
 import { recordExpiry } from '../actions/attempt.ts'
 import type { JobStart } from '../actions/job-starts.ts'
 import type { Room } from '../actions/room.ts'

@@ -11,7 +11,7 @@ import {
 import { sessionHandler, type SessionHandlerOptions } from '../../../../src/entry/session-server.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
-import { grantsOfSender, senderOf } from '../../../../src/store/support/action-keys.ts'
+import { grantsOfSender, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { until } from '../../../setup/until.ts'
 import { errorOf, nextEvent } from '../../../setup/peers.ts'
 import { patienceMs } from '../../../setup/patience.ts'
@@ -151,7 +151,7 @@ test('a shared login gets tickets for more devices than the 100 that may be conn
   const { ask } = handlerWith(byHeader)
   for (let count = 0; count < 101; count++)
     expect((await ask(`/tickets/${authorityOf(createKey())}`, post('visitor'))).status).toBe(200)
-  expect(runOf(peer).options.userLimit.connectionsMax).toBe(100)
+  expect(runOf(peer).options.hooks.connectionsMax).toBe(100)
 })
 
 test('a server admits a bounded number of devices of one user, whatever tickets she has', async () => {

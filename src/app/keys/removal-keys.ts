@@ -1,0 +1,25 @@
+/**
+ * How a writer marks a write that takes a right away, or leads to free space. A full server still
+ * stores such a write (`app/policy/write-priority.ts`).
+ */
+import { teamsActionName } from './action-keys.ts'
+
+/** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
+export const removalMark = '-de1e7e'
+
+/** Ends each value that is written to remove an account or a login. No JSON of a user has it. */
+export const accountRemovalMark = '\n\t\r \n\t\r '
+/** Begins the id of the note that is a sign-up's first write, so a full server refuses it there. */
+export const signUpMark = 'sign-up/'
+
+/** True for an action that changes a team, and adds no member, invitation or name to it. */
+export function isRemoval(name: string, input: unknown): boolean {
+  const { type = '' } = Object(input) as { readonly type?: string }
+  return name === teamsActionName && ['remove', 'set-role', 'withdraw', 'delete'].includes(type)
+}
+
+/** An action's id has the mark behind the digits of its time (`app/actions/stored.ts`). */
+export function isRemovalId(id: unknown): boolean {
+  const timeDigits = 9
+  return typeof id === 'string' && id.startsWith(removalMark, timeDigits)
+}
