@@ -5,8 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { parseArgs } from 'node:util'
@@ -20,6 +19,7 @@ import { dynameshAdapter } from '../../src/entry/better-auth.ts'
 import { startServer } from '../../src/entry/server.ts'
 import { realSurroundings } from '../../src/store/support/surroundings.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../setup/accounts.ts'
+import { newFolder } from '../setup/folders.ts'
 import { printTable } from '../setup/table.ts'
 
 const { values } = parseArgs({
@@ -28,7 +28,7 @@ const { values } = parseArgs({
     ended: { type: 'string', default: '10000' }
   }
 })
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-accounts-'))
+const folder = newFolder('accounts')
 const mesh = await startServer({
   cluster: 'bench',
   data: join(folder, 'data'),

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { connect, createServer, type AddressInfo } from 'node:net'
+import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { z } from 'zod'
@@ -13,6 +13,7 @@ import { newId } from '../../src/app/actions/stored.ts'
 import { defineAction, serveActions } from '../../src/entry/actions.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
 import { inboxGroupOf, inboxGroups, inboxList, senderOf } from '../../src/app/keys/action-keys.ts'
+import { pipeBothWays, tcpProxy } from '../setup/tcp-proxy.ts'
 
 const { values } = parseArgs({
   options: {
@@ -26,18 +27,19 @@ const definitions = { form: defineAction({ input: z.string(), decide: () => null
 
 async function measure(letters: number): Promise<number> {
   let [bytes, port] = [0, 0]
-  const front = createServer(near => {
-    const far = connect(port, '127.0.0.1').on('data', ({ length }) => (bytes += length))
-    near.on('error', () => far.destroy()).pipe(far)
-    far.on('error', () => near.destroy()).pipe(near)
-  }).listen(0, '127.0.0.1')
-  await once(front, 'listening')
+  const front = await tcpProxy(
+    () => port,
+    (near, far) => {
+      far.on('data', ({ length }) => (bytes += length))
+      pipeBothWays(near, far)
+    }
+  )
   const spare = createServer().listen(0, '127.0.0.1')
   await once(spare, 'listening')
   ;({ port } = spare.address() as AddressInfo)
   await once(spare.close(), 'close')
   const listen = [`/ip4/127.0.0.1/tcp/${port}`]
-  const announce = [`/ip4/127.0.0.1/tcp/${(front.address() as AddressInfo).port}`]
+  const announce = [`/ip4/127.0.0.1/tcp/${front.port}`]
   const server = await createPeer({ ...common, durable: true, listen, announce })
   for (let at = 0; at < devices; at++) {
     const sender = senderOf(`user${at}`, server.peerId)

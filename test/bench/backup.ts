@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { bucketLink } from '../setup/bucket-link.ts'
+import { newFolder } from '../setup/folders.ts'
 import { Shell } from '../setup/followed-page.ts'
 import { projectFolder } from '../setup/project.ts'
 import { contenders } from './busy/contenders.ts'
@@ -25,7 +25,7 @@ const { values, positionals } = parseArgs({
 /** S3 Standard in us-east-1. Deletes and incoming bytes are free. */
 const dollars = { request: 0.005 / 1000, gigabyteMonth: 0.023 }
 const [daySeconds, seconds] = [86_400, Number(values.seconds)]
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-backup-'))
+const folder = newFolder('backup')
 const bucket = await bucketLink('minio', folder)
 try {
   await new Shell(projectFolder, 'npm run --silent build').succeeds()

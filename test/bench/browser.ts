@@ -8,13 +8,14 @@
  * they include checkpoints. Each tab has an origin of its own, as if it were a device: Chromium
  * commits to all databases of an origin in one queue.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
+import { newFolder } from '../setup/folders.ts'
 import { PeerProcess } from '../setup/peer-process.ts'
+import { pollEvery } from '../setup/poll.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { median } from '../setup/table.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from './browser/bare-browser.ts'
@@ -29,7 +30,7 @@ const durationMs = Number(values.ms)
 /** Until then the rate of a peer rises, while its code is compiled. */
 const warmUpMs = 8000
 const atOnce = [1, 32, 128]
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-browser-'))
+const folder = newFolder('browser')
 const ends: (() => unknown)[] = [() => rm(folder, { recursive: true, force: true })]
 
 async function call<Name extends keyof Functions>(
@@ -43,7 +44,7 @@ async function call<Name extends keyof Functions>(
 }
 
 async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise(resolve => setTimeout(resolve, 50))
+  await pollEvery(50, 'the tabs', isSo)
 }
 
 type Contenders = Readonly<Record<string, (atOnce: number, durationMs: number) => Promise<Rate>>>

@@ -5,10 +5,9 @@
  * and each figure is the median of its rounds. For Linux.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { projectFolder } from '../setup/project.ts'
 import { printMedians, quantile } from '../setup/table.ts'
 import { contenders, type Contender } from './busy/contenders.ts'
@@ -41,7 +40,7 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   for (const [name, rounds] of results) {
     const start = contenders[name]
     if (start === undefined) throw new Error(`There is no contender ${name}.`)
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-busy-'))
+    const folder = newFolder('busy')
     try {
       rounds.push(await measure(await start(folder, count / teamSize)))
       console.error(`round ${round}, ${name}: ${JSON.stringify(rounds.at(-1))}`)

@@ -11,14 +11,13 @@
  * installed.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../src/cli/start/listen.ts'
 import { createKey } from '../../src/entry/nodejs.ts'
 import { cluster, startEdges, startNginx, type Edge } from '../setup/balanced-edges.ts'
 import { ensurePrograms } from '../setup/debian.ts'
+import { newFolder } from '../setup/folders.ts'
 import { projectFolder } from '../setup/project.ts'
 import { printTable } from '../setup/table.ts'
 import { Crowd, type Report } from './capacity/crowd.ts'
@@ -61,7 +60,7 @@ printTable(
 )
 
 async function measure(size: number): Promise<Readonly<Record<string, number>>> {
-  const [folder, key] = [mkdtempSync(join(tmpdir(), 'dynamesh-bench-')), createKey()]
+  const [folder, key] = [newFolder('bench'), createKey()]
   const edges = await startEdges(folder, key, size)
   const [port = 0] = await freePorts('127.0.0.1', 1)
   const proxy = await startNginx({ folder, host: 'localhost', port, edges })

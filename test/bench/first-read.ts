@@ -4,17 +4,16 @@
  * Each device is a new browser profile.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
 import { chromium, type Page } from 'playwright'
 import { createPeer } from '../../src/entry/nodejs.ts'
+import { newFolder } from '../setup/folders.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { chromiumFlags, findBrowser } from '../setup/browser.ts'
 
 const { values } = parseArgs({ options: { devices: { type: 'string', default: '5' } } })
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-first-read-'))
+const folder = newFolder('first-read')
 const ends: (() => unknown)[] = [() => rm(folder, { recursive: true, force: true })]
 
 try {

@@ -11,11 +11,11 @@
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { startPeers, type Peers } from './store/processes.ts'
 import type { Sample } from './store/sample.ts'
 
@@ -34,7 +34,7 @@ const [keys, valueBytes, concurrency, seconds] = [
   options.seconds
 ].map(Number) as [number, number, number, number]
 
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+const folder = newFolder('bench')
 try {
   const peers = await startPeers(folder, undefined)
   const both = async (): Promise<Slice> => {

@@ -10,13 +10,13 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { createPeer, type Peer } from '../../src/entry/nodejs.ts'
+import { newFolder } from '../setup/folders.ts'
 import { median } from '../setup/table.ts'
 
 const { values: options } = parseArgs({
@@ -36,7 +36,7 @@ if (options.storage === undefined) await compare()
 else await serve(options.storage)
 
 async function compare(): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+  const folder = newFolder('bench')
   try {
     const backup = join(folder, 'backup')
     await writeBackup(backup)

@@ -9,10 +9,9 @@
  * number of puts that succeed before their timeout, per second of processor time of all peers,
  * which includes issuing and refusing puts. Compare it with the best goodput of the run.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { startPeers, type Peers } from './store/processes.ts'
 
 const { values: options } = parseArgs({
@@ -37,7 +36,7 @@ interface Sample {
   readonly perSecond: number
 }
 
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+const folder = newFolder('bench')
 const peers = await startPeers(folder, undefined)
 try {
   await capacity(peers)

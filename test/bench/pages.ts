@@ -5,10 +5,9 @@
  * of dynamesh. Times are CPU time of the main thread. The contenders take turns, and each figure is
  * the median of its rounds.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { printMedians } from '../setup/table.ts'
 import { servers } from './pages/servers.ts'
 import type { Contender } from './pages/site.ts'
@@ -33,7 +32,7 @@ const results = new Map(contenders.map(contender => [contender, [] as Figures[]]
 
 for (let round = 1; round <= Number(values.rounds); round++) {
   for (const [contender, rounds] of results) {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-pages-'))
+    const folder = newFolder('pages')
     try {
       rounds.push(await measure(contender, Number(values.items), wanted, folder))
       console.error(`round ${round}, ${titleOf(contender)}: ${JSON.stringify(rounds.at(-1))}`)

@@ -5,18 +5,18 @@
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { median } from '../setup/table.ts'
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '15' }, beside: { type: 'string' } }
 })
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-start-'))
+const folder = newFolder('start')
 const ends: (() => Promise<unknown>)[] = [() => rm(folder, { recursive: true, force: true })]
 
 interface Contender {

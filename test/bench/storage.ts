@@ -8,13 +8,13 @@
  * the two, so that both see the same disk and the same background load; the ratio is the figure to
  * compare.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { filesystemStorage } from '../../src/adapters/filesystem/filesystem-storage.ts'
 import { memoryStorage } from '../../src/adapters/memory/memory-storage.ts'
 import type { Storage } from '../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../setup/folders.ts'
 import { median } from '../setup/table.ts'
 
 const VALUE_BYTES = 200
@@ -25,7 +25,7 @@ const SHAPES = [
   { concurrent: 1024, writes: 60_000 }
 ]
 
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+const folder = newFolder('bench')
 const values = Array.from({ length: 64 }, (_, index) =>
   new Uint8Array(VALUE_BYTES).map((_byte, position) => (index * 31 + position * 7) & 255)
 )

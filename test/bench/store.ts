@@ -18,10 +18,10 @@
  * Read the ratios: absolute figures are those of this machine at this moment. All processes share
  * its cores.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { openClient } from './rpc/client.ts'
 import { engineLimit } from './store/engine-limit.ts'
 import { startPeers, startRpcServer } from './store/processes.ts'
@@ -53,7 +53,7 @@ interface Contender {
   run(concurrency: number, durationMs: number): Promise<Sample>
 }
 
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+const folder = newFolder('bench')
 try {
   await compare(Number(options.seconds) * 1000, Number(options.rounds), Number(options.values))
 } finally {

@@ -4,8 +4,7 @@
  * six seconds. Empty pages show what opening tabs costs the machine, and `settleMs: 0` what
  * settling saves. Bytes are those of the messages that the edge peers send.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -15,6 +14,8 @@ import { readMessage, writeMessage } from '../../src/dynamo/protocol/wire/messag
 import { PublicPeer } from '../../src/store/peer/peer.ts'
 import { startPeer } from '../../src/store/peer/service/start.ts'
 import type { Inspection } from '../../src/store/engine/runtime/platform.ts'
+import { newFolder } from '../setup/folders.ts'
+import { pollEvery } from '../setup/poll.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { bareBrowser, type BareTab } from './browser/bare-browser.ts'
 import type { visitor } from './browser/visitor.ts'
@@ -22,7 +23,7 @@ import type { visitor } from './browser/visitor.ts'
 const { values } = parseArgs({ options: { seconds: { type: 'string', default: '60' } } })
 const [everyMs, visitMs] = [3000, 6000]
 const visits = Math.ceil((Number(values.seconds) * 1000) / everyMs)
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-tabs-'))
+const folder = newFolder('tabs')
 const site = await serveTabPage(new URL('browser/visitor.ts', import.meta.url))
 const browser = bareBrowser(join(folder, 'browser'))
 const edges: Peer[] = []
@@ -49,7 +50,7 @@ const shared = (): object => ({
 })
 
 async function until(isSo: () => unknown): Promise<void> {
-  while ((await isSo()) !== true) await pause(10)
+  await pollEvery(10, 'the tabs', async () => (await isSo()) === true)
 }
 
 async function start(tab: BareTab, how: 'visit' | 'stay', options: object): Promise<unknown> {

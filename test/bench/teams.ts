@@ -2,16 +2,15 @@
  * `npm run bench -- teams`: what a ticket costs a user with more and more teams, and what a change
  * costs a team with more and more members. The back end is `startServer`, on a real folder.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { authorityOf, createKey, startServer } from '../../src/entry/server.ts'
 import { defineTeams } from '../../src/entry/teams.ts'
+import { newFolder } from '../setup/folders.ts'
 import { median } from '../setup/table.ts'
 
 const names = ['cards', 'comments', 'labels', 'votes', 'pages', 'events', 'expenses', 'messages']
 const all = (access: 'own' | 'write') => Object.fromEntries(names.map(name => [name, access]))
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-teams-'))
+const folder = newFolder('teams')
 const mesh = await startServer({
   cluster: 'teams',
   data: folder,

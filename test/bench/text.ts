@@ -14,10 +14,10 @@
  * start to the text, and "reopen" that of the first device with a new `Doc`. The rival is installed
  * into a temporary folder.
  */
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../setup/folders.ts'
 import { printTable } from '../setup/table.ts'
 import { startDynamesh, startYWebsocket, type Contender, type Device } from './text/contenders.ts'
 import { readTrace, type Trace } from './text/trace.ts'
@@ -71,7 +71,7 @@ async function measure(
   trace: Trace,
   start: (folder: string) => Promise<Contender>
 ): Promise<readonly string[]> {
-  const data = mkdtempSync(join(tmpdir(), 'dynamesh-bench-'))
+  const data = newFolder('bench')
   try {
     const contender = await start(data)
     const devices = [await contender.open(), await contender.open()]

@@ -4,11 +4,11 @@
  * the put alone; and what watched keys cost while nothing changes. Real peers in one process, over
  * loopback.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { createPeer, type Peer } from '../../src/entry/nodejs.ts'
+import { newFolder } from '../setup/folders.ts'
 import { quantile } from '../setup/table.ts'
 
 const { values } = parseArgs({
@@ -23,7 +23,7 @@ const [peerCount, keyCount, writeCount] = [
   Number(values.keys),
   Number(values.writes)
 ]
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-watch-'))
+const folder = newFolder('watch')
 const quietMs = 10_000
 
 const msAt = (times: readonly number[], share: number): string => quantile(times, share).toFixed(1)

@@ -1,17 +1,17 @@
 /** Follows `docs/guides/sessions.md`: its app runs with Better Auth, in Chromium, in two tabs. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
 import { linkPackages } from '../setup/linked-app.ts'
 import { getAs } from '../setup/page-requests.ts'
-import { poll } from '../setup/scrape.ts'
+import { poll } from '../setup/poll.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-sessions-'))
+const folder = newFolder('sessions')
 const [site] = await freePorts('127.0.0.1', 1)
 const appServer = /\/(api|mesh)\//
 const url = `http://localhost:${site}`

@@ -1,6 +1,5 @@
 /** `dynamesh browse` on a cluster of one server, with a real tab. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Browser, Locator, Page } from 'playwright'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -17,6 +16,7 @@ import {
 } from '../../src/entry/nodejs.ts'
 import type { PeerOptions } from '../../src/entry/nodejs.ts'
 import { startBrowser } from '../setup/launch.ts'
+import { temporaryFolder } from '../setup/peers.ts'
 import { RunningProgram } from '../setup/program-process.ts'
 import { long } from '../setup/sample.ts'
 import { buildPage, openTab } from './page-demo.ts'
@@ -39,8 +39,7 @@ async function browse(
   flag: string,
   secret: string
 ): Promise<{ server: Peer; command: RunningProgram; url: URL }> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-browse-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = await temporaryFolder()
   const server = await createPeer({
     cluster: 'shop',
     storage: join(folder, 'data'),

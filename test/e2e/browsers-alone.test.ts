@@ -1,11 +1,11 @@
 /** Rings of Chromiums that meet at a real relay. `npm run long -- homes` puts them behind NATs. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { createInvite, inviteLink } from '../../src/entry/nodejs.ts'
 import { startRelay } from '../../src/entry/relay.ts'
+import { newFolder } from '../setup/folders.ts'
 import { serveFriendsPage, Visit } from '../setup/friends-page.ts'
 import { openProfile, startBrowser } from '../setup/launch.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
@@ -15,7 +15,7 @@ const relay = await startRelay({ port: 0, host: '127.0.0.1' })
 afterAll(() => relay.stop())
 
 test("the guide's list outlives its founder, and moves to a new link", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-friends-'))
+  const folder = newFolder('friends')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const site = await serveFriendsPage(join(folder, 'site'), relay.url)
   onTestFinished(() => site.close())

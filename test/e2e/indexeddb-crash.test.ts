@@ -1,8 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, rm, stat, truncate } from 'node:fs/promises'
+import { readdir, rm, stat, truncate } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -11,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createServer, type ViteDevServer } from 'vite'
 import { prng } from '../../src/dynamo/core/prng.ts'
 import { chromiumFlags, findBrowser } from '../setup/browser.ts'
+import { newFolder } from '../setup/folders.ts'
 import { sample } from '../setup/sample.ts'
 import type { CrashPage } from './crash-page.ts'
 
@@ -28,7 +28,7 @@ let address: string
 const running = new Set<RunningBrowser>()
 
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'dynamesh-browser-crash-'))
+  place = newFolder('browser-crash')
   server = await createServer({
     root: ROOT,
     configFile: false,

@@ -4,13 +4,13 @@
  */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { BrowserContext, Page } from 'playwright'
+import { newFolder } from '../setup/folders.ts'
 import { programWords } from '../setup/program-process.ts'
 import { isBuilt } from '../setup/built.ts'
 
@@ -37,7 +37,7 @@ export interface DemoRun {
 
 /** Starts `dynamesh demo` with three edge peers, their data in a folder of its own. */
 export async function startDemo(): Promise<DemoRun> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-page-'))
+  const folder = newFolder('page')
   const args = [...programWords.slice(1), 'demo', '--json', '--port', '0', '--data', folder]
   const child = spawn(process.execPath, args, {
     cwd: project,

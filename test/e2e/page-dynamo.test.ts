@@ -3,7 +3,6 @@
  * early, or without servers. `npm run long -- phone` has `--lan`.
  */
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Browser, BrowserContext, Locator, Page } from 'playwright'
@@ -14,6 +13,7 @@ import { formatDot } from '../../src/entry/core.ts'
 import { filesystemStorage } from '../../src/entry/nodejs.ts'
 import { startRelay } from '../../src/entry/relay.ts'
 import { decodeRow, rowKey } from '../../src/dynamo/protocol/machine/storage-layout.ts'
+import { newFolder } from '../setup/folders.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { RunningProgram } from '../setup/program-process.ts'
 import { projectFolder } from '../setup/project.ts'
@@ -28,7 +28,7 @@ let folder: string
 beforeAll(async () => {
   await buildPage()
   browser = await startBrowser()
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-page-'))
+  folder = newFolder('page')
 })
 
 afterAll(async () => {

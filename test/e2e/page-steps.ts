@@ -1,7 +1,7 @@
 /** What a user does on the demo page. The longer run `phone` takes these steps too. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Locator, Page } from 'playwright'
-import { poll } from '../setup/scrape.ts'
+import { poll } from '../setup/poll.ts'
 
 export const patient = { timeout: 60_000, interval: 250 }
 

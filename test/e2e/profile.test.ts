@@ -1,14 +1,14 @@
 /** What somebody finds who searches the files of Chromium's profile. */
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { chromium, type Page } from 'playwright'
 import { expect, onTestFinished, test } from 'vitest'
 import { filesHandler, folderStorage } from '../../src/entry/files-server.ts'
 import { nodejsListener } from '../../src/entry/http.ts'
+import { newFolder } from '../setup/folders.ts'
 import { launchOptions } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
@@ -32,7 +32,7 @@ test(
   'files that two tabs have shown leave the profile with the grant, and at the sign-out',
   long,
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'dynamesh-profile-'))
+    const folder = newFolder('profile')
     const profile = join(folder, 'profile')
     const found = (): string[] => {
       const contents = globSync(join(profile, '**')).map(textOf)

@@ -3,10 +3,9 @@
  * needs those before it.
  */
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Page } from 'playwright'
@@ -14,6 +13,7 @@ import { build, type Rolldown } from 'vite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { idleCheckpointBytes } from '../../src/dynamo/core/limits.ts'
 import { startServer, type Peer } from '../../src/entry/server.ts'
+import { newFolder } from '../setup/folders.ts'
 import { openProfile } from '../setup/launch.ts'
 import { patienceMs } from '../setup/patience.ts'
 import { long } from '../setup/sample.ts'
@@ -44,7 +44,7 @@ async function scriptsOfPage(): Promise<ReadonlyMap<string, string>> {
 }
 
 beforeAll(async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-reopening-'))
+  const folder = newFolder('reopening')
   ends.push(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
   const mesh = await startServer({
     cluster: 'tasks',

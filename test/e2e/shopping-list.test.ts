@@ -2,14 +2,14 @@
  * The example app on three devices and one edge peer, with the library's defaults. React's
  * development build runs StrictMode's checks.
  */
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserContext, Locator, Page } from 'playwright'
 import { build, preview } from 'vite'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { long } from '../setup/sample.ts'
 import { PeerProcess } from '../setup/peer-process.ts'
@@ -28,7 +28,7 @@ let ben: Page
 let cyd: Page
 
 beforeAll(async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-lists-'))
+  const folder = newFolder('lists')
   ends.push(() => rm(folder, { recursive: true, force: true }))
   const [port = 0, webSocketPort = 0] = await freePorts('127.0.0.1', 2)
   edge = new PeerProcess({

@@ -14,7 +14,7 @@ import { BuiltStarter } from '../setup/built-starter.ts'
 import type { Shell } from '../setup/followed-page.ts'
 import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
-import { poll } from '../setup/scrape.ts'
+import { poll } from '../setup/poll.ts'
 import { TaskWindow } from '../setup/task-window.ts'
 import { runCommand } from '../setup/test-terminal.ts'
 

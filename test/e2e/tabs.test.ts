@@ -1,12 +1,12 @@
 /** The page of `docs/guides/peers.md`, with `tabs: 'each'`, in several tabs of one browser. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserContext, Page } from 'playwright'
 import { build, preview, type PreviewServer } from 'vite'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { PeerProcess } from '../setup/peer-process.ts'
@@ -24,7 +24,7 @@ let right: Page
 const complaints: string[] = []
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-tabs-'))
+  folder = newFolder('tabs')
   ;[server, edge, browser] = await Promise.all([
     servePage(folder),
     startEdge(join(folder, 'edge')),

@@ -4,16 +4,16 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright'
 import { expect } from 'vitest'
+import { newFolder } from '../setup/folders.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { endWithThisProcess } from '../setup/own-children.ts'
 import { DeviceLink } from '../setup/device-link.ts'
+import { WatchedProcess } from '../setup/watched-process.ts'
 
 export const patient = { timeout: 90_000, interval: 250 }
 const main = fileURLToPath(new URL('../../web/examples/team-board/server/main.ts', import.meta.url))
@@ -39,7 +39,7 @@ export class BoardRun {
   #browser: Browser | undefined
 
   async start(...flags: readonly string[]): Promise<void> {
-    this.#folder = await mkdtemp(join(tmpdir(), 'dynamesh-board-'))
+    this.#folder = newFolder('board')
     this.#ends.push(
       () => rm(this.#folder, { recursive: true, force: true }),
       () => this.stopServers()
@@ -67,13 +67,12 @@ export class BoardRun {
     const exited = once(child, 'exit')
     this.stopServers = async () => void (child.kill('SIGINT') && (await exited))
     this.edges.clear()
-    for await (const line of createInterface({ input: child.stdout })) {
-      const [, pid, port] = /process (\d+) at .*\/tcp\/(\d+)/.exec(line) ?? []
-      if (pid !== undefined) this.edges.set(Number(port), Number(pid))
-      this.url = /http:\S+/.exec(line)?.[0] ?? ''
-      if (this.url !== '') return
-    }
-    throw new Error('the board ended before it was ready')
+    const servers = new WatchedProcess(child)
+    const printedUrl = (): string => /(http:\S+)\s/.exec(servers.output)?.[1] ?? ''
+    await servers.until(() => printedUrl() !== '', 600_000)
+    this.url = printedUrl()
+    for (const [, pid, port] of servers.output.matchAll(/process (\d+) at .*\/tcp\/(\d+)/g))
+      this.edges.set(Number(port), Number(pid))
   }
 
   async logIn(

@@ -1,16 +1,16 @@
 /** The three files of the page on installing, run by its commands, in Chromium. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { linkPackages } from '../setup/linked-app.ts'
-import { poll } from '../setup/scrape.ts'
+import { poll } from '../setup/poll.ts'
 
 test('the app in three files shares a list between two browsers, and takes edits without its server', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-three-files-'))
+  const folder = newFolder('three-files')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const [port] = await freePorts('127.0.0.1', 1)
   const url = `http://localhost:${port}`

@@ -3,30 +3,22 @@
  * steps, so each needs those before it.
  */
 import { once } from 'node:events'
-import {
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync
-} from 'node:fs'
+import { globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { followCode, Shell, stepsOf, type Step } from '../setup/followed-page.ts'
 import { startBrowser } from '../setup/launch.ts'
 import { getAs } from '../setup/page-requests.ts'
+import { poll } from '../setup/poll.ts'
 import { projectFolder } from '../setup/project.ts'
 import { long } from '../setup/sample.ts'
-import { poll } from '../setup/scrape.ts'
 import { TaskWindow } from '../setup/task-window.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-tutorial-'))
+const folder = newFolder('tutorial')
 const app = join(folder, 'my-app')
 const steps = stepsOf('docs/tutorial.md')
 const followed = new Set<Step>()

@@ -2,20 +2,12 @@
  * Runs the tests of an app as its author would: by Vitest, in the real jsdom, against the built
  * package.
  */
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import type { JsonTestResults } from 'vitest/node'
 import { isBuilt } from '../setup/built.ts'
+import { newFolder } from '../setup/folders.ts'
 import { run, tool } from '../setup/installed.ts'
 import { patienceMs } from '../setup/patience.ts'
 import { projectFolder } from '../setup/project.ts'
@@ -27,7 +19,7 @@ type AppFiles = readonly { readonly file: string; readonly text: string }[]
  * and compile it.
  */
 function appProject(blocks: AppFiles): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-app-'))
+  const folder = newFolder('app')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const [modules, ours] = [
     join(projectFolder, 'node_modules'),

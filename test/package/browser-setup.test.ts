@@ -1,14 +1,14 @@
 /** `npm test` finds a browser, or installs one, or says in one message what to do. */
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { ensureBrowser, findBrowser, installCommands, noBrowserMessage } from '../setup/browser.ts'
+import { newFolder } from '../setup/folders.ts'
 
 let folder = ''
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'dynamesh-browser-'))
+  folder = newFolder('browser')
   mkdirSync(join(folder, 'bin'))
 })
 

@@ -1,8 +1,8 @@
 /** `dynamesh create` from a tarball and from git, by the commands of the page on installing. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { newFolder } from '../setup/folders.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { projectFolder } from '../setup/project.ts'
 import { long } from '../setup/sample.ts'
@@ -18,7 +18,7 @@ test.each([
   'an app that is made from %s passes its tests',
   { ...long, timeout: 900_000 },
   async (_, from, to) => {
-    const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
+    const folder = newFolder('create')
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
     const script = [
       `npm pack --ignore-scripts --loglevel error ${projectFolder}`,

@@ -4,10 +4,10 @@
  */
 import { reservedKeys } from '../../src/app/keys/reserved-keys.ts'
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { newFolder } from '../setup/folders.ts'
 import {
   againstArrows,
   cycles,
@@ -201,7 +201,7 @@ describe('a violation planted in a copy is caught', () => {
   const planted: string[] = []
 
   beforeAll(() => {
-    copy = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
+    copy = newFolder('planted')
     for (const file of ['.oxlintrc.json', 'tsconfig.json', 'package.json', 'src'])
       cpSync(join(projectFolder, file), join(copy, file), { recursive: true })
     symlinkSync(join(projectFolder, 'node_modules'), join(copy, 'node_modules'), 'junction')

@@ -1,9 +1,8 @@
 /** Other people's code in `dist/` comes with its licence, and the manual names its versions. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { licencesOfModules } from '../../src/build-licences.mts'
+import { newFolder } from '../setup/folders.ts'
 import { readText } from '../setup/project.ts'
 
 const manual = readText('docs/design/dependencies.md')
@@ -45,7 +44,7 @@ test('the demo page has the licences of its bundles, and the manual has their ve
 })
 
 test('the build fails on a bundled package whose licence it cannot find', () => {
-  const root = mkdtempSync(join(tmpdir(), 'dynamesh-licences-')).replaceAll('\\', '/')
+  const root = newFolder('licences').replaceAll('\\', '/')
   onTestFinished(() => rmSync(root, { recursive: true }))
   const folder = `${root}/node_modules/outer/node_modules/@scope/inner`
   mkdirSync(folder, { recursive: true })

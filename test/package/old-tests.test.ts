@@ -1,15 +1,14 @@
 /** The run of a release's own tests picks the right files, and lets no failure pass unseen. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ListedFailure } from '../long/old-tests/listed-failures.ts'
 import { publicTestsIn } from '../long/old-tests/public-tests.ts'
 import { verdictOn, type Outcome } from '../long/old-tests/verdict.ts'
+import { newFolder } from '../setup/folders.ts'
 import { writeFiles } from './releases/programs.ts'
 
 test('a file is taken if it or one of its helpers uses something public', () => {
-  const tree = mkdtempSync(join(tmpdir(), 'dynamesh-old-tests-'))
+  const tree = newFolder('old-tests')
   onTestFinished(() => rmSync(tree, { recursive: true }))
   const importing = (path: string): string => `import { name } from '${path}'`
   writeFiles(tree, {

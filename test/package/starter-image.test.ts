@@ -4,21 +4,20 @@ import {
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { dirname, join, matchesGlob } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from '../setup/folders.ts'
 import { Shell } from '../setup/followed-page.ts'
+import { poll } from '../setup/poll.ts'
 import { projectFolder, readText } from '../setup/project.ts'
 import { long } from '../setup/sample.ts'
-import { poll } from '../setup/scrape.ts'
 
 const linesOf = (file: string): readonly string[] =>
   readText(`web/starter/${file}`)
@@ -90,7 +89,7 @@ test(
   'the steps make an app that is healthy, takes a sign-up, and writes only to its volume',
   { ...long, timeout: 900_000 },
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'dynamesh-image-'))
+    const folder = newFolder('image')
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
     const app = join(folder, 'my-app')
     const create = `node ${projectFolder}/dist/cli/main.js create my-app; cd my-app`

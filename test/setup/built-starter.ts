@@ -1,16 +1,16 @@
 /** A copy of the starter with the packages of this project, as `npm start` runs it. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Browser, BrowserContextOptions, Page } from 'playwright'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from './folders.ts'
 import { Shell } from './followed-page.ts'
 import { tool } from './installed.ts'
+import { poll } from './poll.ts'
 import { projectFolder } from './project.ts'
-import { poll } from './scrape.ts'
 
 export class BuiltStarter {
-  readonly folder = mkdtempSync(join(tmpdir(), 'dynamesh-built-starter-'))
+  readonly folder = newFolder('built-starter')
   readonly url: string
   readonly #port: number
   #visitors = 0

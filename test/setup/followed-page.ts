@@ -1,11 +1,11 @@
 /** A page of the manual that a test follows, block by block, in an app that the page has made. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cleanEnvironment } from './installed.ts'
 import { readText } from './project.ts'
+import { WatchedProcess } from './watched-process.ts'
 
 export interface Step {
   readonly heading: string
@@ -47,12 +47,8 @@ export function followCode(app: string, steps: readonly Step[]): void {
 }
 
 /** A shell command in a process group of its own, as in a terminal. */
-export class Shell {
-  output = ''
-  /** Resolves to the exit code when no process of the command writes any more. */
-  readonly ended: Promise<number | null>
+export class Shell extends WatchedProcess {
   readonly #group: number
-  #isOver = false
 
   constructor(folder: string, script: string, variables: Readonly<Record<string, string>> = {}) {
     const quiet = { npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
@@ -62,34 +58,17 @@ export class Shell {
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true
     })
+    super(child)
     this.#group = -(child.pid ?? assert.fail('bash did not start'))
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', chunk => (this.output += String(chunk)))
     const kill = (): void => void this.stop('SIGKILL')
     process.once('exit', kill)
-    this.ended = once(child, 'close').then(([code]) => {
-      this.#isOver = true
-      process.off('exit', kill)
-      return code as number | null
-    })
-  }
-
-  /** Returns the output. */
-  async succeeds(): Promise<string> {
-    assert.equal(await this.ended, 0, this.output)
-    return this.output
-  }
-
-  /** False while the command runs and has not printed `text`. Throws if it has ended without. */
-  hasPrinted(text: string): boolean {
-    assert.ok(this.output.includes(text) || !this.#isOver, this.output)
-    return this.output.includes(text)
+    child.once('close', () => process.off('exit', kill))
   }
 
   /** By default, this is Ctrl-C. */
   async stop(signal: NodeJS.Signals = 'SIGINT'): Promise<void> {
     try {
-      if (!this.#isOver) process.kill(this.#group, signal)
+      if (!this.isOver) process.kill(this.#group, signal)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
     }

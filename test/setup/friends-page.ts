@@ -7,7 +7,7 @@ import type { BrowserContext, Page } from 'playwright'
 import { preview } from 'vite'
 import { Shell, stepsOf } from './followed-page.ts'
 import { linkPackages } from './linked-app.ts'
-import { poll } from './scrape.ts'
+import { poll } from './poll.ts'
 import type { TabPage } from './tab-page.ts'
 
 const patienceMs = 120_000

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import getPort from 'get-port'
 import { endWithThisProcess } from './own-children.ts'
+import { poll } from './poll.ts'
 import { withBucket, type S3Server } from './s3-server.ts'
-import { poll } from './scrape.ts'
 
 const hex = (bytes: number): string => randomBytes(bytes).toString('hex')
 const freeAddress = async (): Promise<string> => `127.0.0.1:${await getPort({ host: '127.0.0.1' })}`

@@ -3,10 +3,10 @@
  * `npm install dynamesh`.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isBuilt } from './built.ts'
+import { newFolder } from './folders.ts'
 import { projectFolder } from './project.ts'
 
 export interface Ran {
@@ -62,7 +62,7 @@ export interface InstalledProject {
 
 /** Packs, and installs the tarball into an empty folder. */
 export function installProject(): InstalledProject {
-  const root = mkdtempSync(join(tmpdir(), 'dynamesh-package-'))
+  const root = newFolder('package')
   const folder = join(root, 'project')
   mkdirSync(folder)
   const packing = succeed(

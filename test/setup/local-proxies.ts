@@ -6,7 +6,8 @@ import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { freePorts } from '../../src/cli/start/listen.ts'
-import { poll } from './scrape.ts'
+import { poll } from './poll.ts'
+import { WatchedProcess } from './watched-process.ts'
 
 const loopback = '127.0.0.1'
 
@@ -121,8 +122,7 @@ async function running(
 ): Promise<Proxy> {
   const env = { ...process.env, XDG_DATA_HOME: folder, XDG_CONFIG_HOME: folder }
   const child = spawn(program, words, { env, stdio: ['ignore', 'ignore', 'pipe'] })
-  let said = ''
-  child.stderr.on('data', chunk => (said += String(chunk)))
+  const proxy = new WatchedProcess(child)
   const ended = once(child, 'exit')
   // Not SIGKILL, which would leave the workers of nginx behind.
   const end = (): void => void child.kill('SIGTERM')
@@ -132,7 +132,7 @@ async function running(
   ]
   for (const ending of endings) events.prependOnceListener(ending, end)
   await poll(`${program} listens`, () =>
-    child.exitCode === null ? isListening(port) : assert.fail(`${program} ended: ${said}`)
+    child.exitCode === null ? isListening(port) : assert.fail(`${program} ended: ${proxy.output}`)
   )
   return {
     certificateFile,

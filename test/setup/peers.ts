@@ -3,9 +3,7 @@
  * files share a process, so a hook at the top of this module would serve only the first of them.
  */
 import { rmSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { onTestFinished } from 'vitest'
 import {
   createPeer,
@@ -15,6 +13,7 @@ import {
   type PeerOptions,
   type StoreError
 } from '../../src/entry/nodejs.ts'
+import { newFolder } from './folders.ts'
 
 /**
  * Starts a peer that is stopped after the test. In memory, on a free port, unless the options say
@@ -35,7 +34,7 @@ export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Pee
 
 /** A folder that is removed after the test. */
 export async function temporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-test-'))
+  const folder = newFolder('test')
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   return folder
 }

@@ -4,12 +4,11 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { bundledProgram, isBuilt, sourceProgram } from './built.ts'
+import { WatchedProcess, type OnLine } from './watched-process.ts'
 
 const mainFile = fileURLToPath(isBuilt ? bundledProgram : sourceProgram)
-const readyWaitMs = 60_000
 
 /** The words that start the program, with Node.js itself as the first. */
 export const programWords: readonly string[] = [process.execPath, mainFile]
@@ -53,39 +52,28 @@ export interface Launch {
   /** Gives the program a channel to this process, so that it stops when this process is gone. */
   readonly isTied?: boolean
   /** Gets every line of both outputs. */
-  readonly onLine?: (line: string, output: 'stdout' | 'stderr') => void
+  readonly onLine?: OnLine
 }
 
 /** A program that keeps running; its standard output is JSON lines. */
-export class RunningProgram {
-  readonly child: ChildProcess
+export class RunningProgram extends WatchedProcess {
   readonly lines: EventLine[] = []
   readonly notes: string[] = []
-  /** Settles when the process has ended, with its exit code or signal. */
-  readonly ended: Promise<number | string | null>
-  readonly #watchers = new Set<() => void>()
 
   constructor(
     words: readonly string[],
     program: string = mainFile,
     { nodeFlags = [], env, isTied, onLine }: Launch = {}
   ) {
-    this.child = spawn(process.execPath, [...nodeFlags, program, ...words, '--json'], {
+    const child = spawn(process.execPath, [...nodeFlags, program, ...words, '--json'], {
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe', ...(isTied === true ? (['ipc'] as const) : [])]
     })
-    this.ended = once(this.child, 'close').then(
-      ([code, signal]) => (signal ?? code) as number | string | null
-    )
-    this.#follow(this.child.stdout, line => {
-      onLine?.(line, 'stdout')
-      this.lines.push(JSON.parse(line) as EventLine)
+    super(child, (line, output) => {
+      onLine?.(line, output)
+      if (output === 'stdout') this.lines.push(JSON.parse(line) as EventLine)
+      else this.notes.push(line)
     })
-    this.#follow(this.child.stderr, line => {
-      onLine?.(line, 'stderr')
-      this.notes.push(line)
-    })
-    void this.ended.then(() => this.#changed())
   }
 
   /** The first event line that `matches`, past or future. */
@@ -94,44 +82,10 @@ export class RunningProgram {
     return this.lines.find(matches) as EventLine
   }
 
-  /**
-   * Waits until `condition` holds; looks again after every line. Fails when the process ends
-   * before.
-   */
-  async until(condition: () => boolean): Promise<void> {
-    const deadline = AbortSignal.timeout(readyWaitMs)
-    await new Promise<void>((resolve, reject) => {
-      const fail = (why: string): void =>
-        reject(new Error(`${why}: ${this.notes.join('\n')} ${JSON.stringify(this.lines)}`))
-      const look = (): void => {
-        if (condition()) resolve()
-        else if (this.child.exitCode !== null || this.child.signalCode !== null)
-          fail('the process ended')
-        else return
-        this.#watchers.delete(look)
-      }
-      deadline.addEventListener('abort', () => fail('nothing of the kind was printed in time'))
-      this.#watchers.add(look)
-      look()
-    })
-  }
-
   /** Sends `signal` and waits for the end. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | string | null> {
     this.child.kill(signal)
     return this.ended
-  }
-
-  #follow(stream: NodeJS.ReadableStream | null, take: (line: string) => void): void {
-    if (stream === null) return
-    createInterface({ input: stream }).on('line', line => {
-      take(line)
-      this.#changed()
-    })
-  }
-
-  #changed(): void {
-    for (const look of this.#watchers) look()
   }
 }
 

@@ -1,18 +1,18 @@
 /** The site around the app of `docs/guides/server-rendering.md`: a server and a login. */
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import express, { type RequestHandler } from 'express'
 import { flag, record, startServer, text } from '../../src/entry/server.ts'
 import { defineModel } from '../../src/entry/teams.ts'
+import { newFolder } from './folders.ts'
 import { stepsOf } from './followed-page.ts'
 
 export type RenderedSite = Awaited<ReturnType<typeof renderedSite>>
 
 export async function renderedSite() {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-rendered-'))
+  const folder = newFolder('rendered')
   const mesh = await startServer({
     cluster: 'home',
     data: join(folder, 'data'),

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import type { Browser, BrowserContext } from 'playwright'
 import { getAs, likeBrowser } from './page-requests.ts'
+import { poll } from './poll.ts'
 import type { RenderedSite } from './rendered-site.ts'
-import { poll } from './scrape.ts'
 
 const odd = '</script><!--$&ü'
 

@@ -3,10 +3,10 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { setInterval } from 'node:timers/promises'
 import { AwsClient } from 'aws4fetch'
 import type { S3Options } from '../../src/entry/files-server.ts'
 import { endWithThisProcess } from './own-children.ts'
+import { poll } from './poll.ts'
 
 export interface S3Server {
   readonly options: S3Options
@@ -29,11 +29,11 @@ export async function withBucket(child: ChildProcess, options: S3Options): Promi
   const signing = { accessKeyId, secretAccessKey, service: 's3', region: 'us-east-1' }
   const client = new AwsClient({ ...signing, retries: 0 })
   // It has no event for being ready.
-  for await (const _ of setInterval(100)) {
-    if ((await client.fetch(bucketUrl, { method: 'PUT' }).catch(() => undefined))?.ok) break
+  await poll('the bucket', async () => {
     if (child.exitCode !== null)
       throw new Error(`${child.spawnfile} has exited with ${child.exitCode}.`)
-  }
+    return (await client.fetch(bucketUrl, { method: 'PUT' }).catch(() => undefined))?.ok === true
+  })
   const stop = async (): Promise<void> => {
     child.kill('SIGKILL')
     await exited

@@ -1,16 +1,17 @@
 /** The scripts of a built starter as they travel. `fetch` would unpack them, and hide their size. */
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../src/cli/start/listen.ts'
+import { newFolder } from './folders.ts'
 import { replaced, runCaddy, runNginx } from './local-proxies.ts'
-import { deployFile, poll } from './scrape.ts'
+import { poll } from './poll.ts'
+import { deployFile } from './scrape.ts'
 
 export interface Site {
   readonly url: string
@@ -80,7 +81,7 @@ export async function expectCompressedScripts(app: string, site: Site): Promise<
 
 /** Runs a file of `src/cli/deploy/` before the app, without its passwords, until the test ends. */
 export async function behindProxy(file: string, appUrl: string): Promise<Site> {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-proxy-'))
+  const folder = newFolder('proxy')
   const [port = 0] = await freePorts('127.0.0.1', 1)
   const text = replaced(deployFile(file), [
     [/[\d.]+:(3000|4302)/g, `127.0.0.1:${new URL(appUrl).port}`]

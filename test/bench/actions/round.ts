@@ -2,8 +2,7 @@
  * One round of the benchmark of actions. Three servers with folders, two back ends and the devices
  * are real peers in this process, over loopback. Each action adds to a counter.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
@@ -11,6 +10,7 @@ import { z } from 'zod'
 import type * as actionsEntry from '../../../src/entry/actions.ts'
 import type * as nodejsEntry from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 const [actionCount, deviceCount] = [Number(process.argv[2]), Number(process.argv[3])]
 const release = process.argv[4] ?? ''
@@ -28,7 +28,7 @@ const { authorityOf, counter, createKey, createPeer, issueTicket } = (await load
 )) as typeof nodejsEntry
 /** Longer than a back end waits before it tidies up, so that its CPU time is counted. */
 const tidyingMs = 4500
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-actions-'))
+const folder = newFolder('actions')
 const [cluster, key] = ['actions', createKey()]
 const peers: Peer[] = []
 const countsOf = (peer: Peer) => peer.collection('counts', { of: counter() })

@@ -2,9 +2,7 @@
  * How long a peer with a large storage waits until it can compare itself with others, and what it
  * reads meanwhile.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { position } from '../../../src/dynamo/core/ring/position.ts'
 import { recordHashBytes } from '../../../src/dynamo/core/versions/record-hash.ts'
@@ -17,12 +15,13 @@ import { KeyIndex } from '../../../src/dynamo/protocol/partition/key-index.ts'
 import { prefixes, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { storedSums } from '../../../src/store/engine/disk/stored-index.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
 const now = { ms: 0, wallMs: 0 }
 
 export async function printStart(keys: number): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-bench-'))
+  const folder = newFolder('bench')
   const storage = filesystemStorage(folder, { reserveBytes: 0 })
   try {
     await storage.open()

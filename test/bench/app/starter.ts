@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { BuiltStarter } from '../../setup/built-starter.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { usageOf } from '../busy/usage.ts'
 
 export interface Login {

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
 import { startServer } from '../../../src/entry/server.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll } from '../../setup/scrape.ts'
 
 const [data = '', entries = '0', file] = process.argv.slice(2)
 const [startMs, before] = [performance.now(), process.cpuUsage()]

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { freePorts } from '../../../src/cli/start/listen.ts'
+import { pollEvery } from '../../setup/poll.ts'
 import { bareBrowser, type BareBrowser, type BareTab } from '../browser/bare-browser.ts'
 import { countReads, timesRead } from './database-reads.ts'
 import { countWrites, writtenBytes } from './database-writes.ts'
@@ -288,8 +289,5 @@ function mustEqual(who: string, held: readonly Pair[], wanted: readonly Pair[]):
 }
 
 async function until(what: string, isThere: () => Promise<unknown>): Promise<void> {
-  for (let waitedMs = 0; (await isThere().catch(() => false)) !== true; waitedMs += 50) {
-    if (waitedMs > patienceMs) throw new Error(`Waited in vain for ${what}.`)
-    await setTimeout(50)
-  }
+  await pollEvery(50, what, async () => (await isThere().catch(() => false)) === true, patienceMs)
 }

@@ -2,8 +2,7 @@
  * dynamesh and y-websocket behind one interface. Each device reaches its server through a proxy of
  * its own, which counts the bytes.
  */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import * as ownYjs from 'yjs'
 import { freePorts } from '../../../src/cli/start/listen.ts'
@@ -16,6 +15,7 @@ import {
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
 import { startYServer, yClients } from '../rivals/y-websocket.ts'
 
 export interface Device {
@@ -144,17 +144,13 @@ async function countingProxy(
   to: number
 ): Promise<{ readonly port: number; readonly bytes: () => number; readonly close: () => void }> {
   const sockets: Socket[] = []
-  const server = createServer({ noDelay: true }, near => {
-    const far = connect({ port: to, host: '127.0.0.1', noDelay: true })
+  const { port, close } = await tcpProxy(to, (near, far) => {
     sockets.push(near)
-    near.pipe(far).pipe(near)
-    for (const socket of [near, far])
-      socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
+    pipeBothWays(near, far)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     bytes: () => sockets.reduce((sum, socket) => sum + socket.bytesRead + socket.bytesWritten, 0),
-    close: () => void server.close()
+    close
   }
 }

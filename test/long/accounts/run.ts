@@ -6,15 +6,15 @@ import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../../setup/folders.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
 
 const { values } = parseArgs({ options: { pairs: { type: 'string', default: '200' } } })
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-accounts-'))
+const folder = newFolder('accounts')
 
 async function start(name: string, ...addresses: string[]) {
   const child = fork(new URL('machine.ts', import.meta.url), [join(folder, name), ...addresses])

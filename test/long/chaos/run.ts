@@ -9,10 +9,10 @@
  * breaks, or memory grows; the folder with the logs is kept then.
  */
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../../setup/folders.ts'
 import { programFile } from '../../setup/peer-process.ts'
 import { reportLines } from './report.ts'
 import { runScenario, type ScenarioResult, type ScenarioSettings } from './scenario-run.ts'
@@ -90,7 +90,7 @@ function chosenScenarios(names: readonly string[]): readonly Scenario[] {
 if (!existsSync(programFile))
   throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
 const seconds = Number(values.seconds)
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-chaos-'))
+const folder = newFolder('chaos')
 const isGood = await runAll(chosenScenarios(values.scenario), {
   seed: values.seed,
   seconds,

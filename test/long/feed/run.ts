@@ -6,8 +6,7 @@
 import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { tombstoneGraceMsMin } from '../../../src/dynamo/core/limits.ts'
@@ -17,8 +16,9 @@ import {
   type CollectionChanges,
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 
 interface Owner {
   readonly child: ChildProcess
@@ -34,7 +34,7 @@ const items = Number(
   parseArgs({ options: { items: { type: 'string', default: '10000' } } }).values.items
 )
 assert.ok(Number.isInteger(items) && items >= 1000, '--items must be a whole number, 1000 or more')
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-feed-'))
+const folder = newFolder('feed')
 const shared = { cluster: 'shop', tombstoneGraceMs: tombstoneGraceMsMin }
 const owners: Owner[] = []
 const addresses = (): string[] => owners.flatMap(({ said }) => said?.addresses ?? [])

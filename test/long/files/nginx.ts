@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { endWithThisProcess } from '../../setup/own-children.ts'
+import { pollEvery } from '../../setup/poll.ts'
 import { freePort } from './seaweed.ts'
-import { waitFor } from './waiting.ts'
 
 /** Returns its URL. */
 export async function startNginx(parent: string, inner: string): Promise<string> {
@@ -27,6 +27,6 @@ export async function startNginx(parent: string, inner: string): Promise<string>
   const flags = ['-p', folder, '-c', 'nginx.conf', '-e', 'nginx.log']
   endWithThisProcess(spawn('nginx', flags, { stdio: 'ignore' }))
   const url = `http://127.0.0.1:${port}`
-  await waitFor('nginx', () => fetch(url).then(Boolean, () => false))
+  await pollEvery(100, 'nginx', () => fetch(url).then(Boolean, () => false))
   return url
 }

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { openAsBlob, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openFiles } from '../../../src/entry/nodejs-files.ts'
-import { waitFor } from './waiting.ts'
+import { pollEvery } from '../../setup/poll.ts'
 
 const [url = '', folder = '', large = ''] = process.argv.slice(2)
 const files = await openFiles({ storage: join(folder, 'script'), url, user: 'ada' })
 const beforeMb = process.memoryUsage.rss() / 1e6
 const file = await files.add('board:3', await openAsBlob(large))
-await waitFor('the upload', async () => files.uploads().snapshot().unsent.length === 0)
+await pollEvery(100, 'the upload', async () => files.uploads().snapshot().unsent.length === 0)
 await files.discard(file)
 assert.equal((await files.get(file)).size, file.size)
 await files.close()

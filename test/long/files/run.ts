@@ -9,8 +9,7 @@ import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { appendFileSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { AwsClient } from 'aws4fetch'
@@ -20,15 +19,16 @@ import { openFiles, type FileReference } from '../../../src/entry/nodejs-files.t
 import { createPeer, register } from '../../../src/entry/nodejs.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { DeviceLink } from '../../setup/device-link.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { launchOptions, openProfile } from '../../setup/launch.ts'
 import { startMinio } from '../../setup/minio.ts'
 import { endWithThisProcess } from '../../setup/own-children.ts'
+import { pollEvery } from '../../setup/poll.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import { startNginx } from './nginx.ts'
 import type { App } from './page.ts'
 import { freePort, seaweedFor } from './seaweed.ts'
 import { videoLives } from './video.ts'
-import { waitFor } from './waiting.ts'
 
 declare const app: App
 
@@ -46,7 +46,7 @@ ensurePrograms({
   ...(nginx && { nginx: 'nginx' }),
   ...(only.includes('video') && { ffmpeg: 'ffmpeg' })
 })
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
+const folder = newFolder('files')
 const site = await serveTabPage(new URL('page.ts', import.meta.url))
 const { origin, host } = new URL(site.url)
 const s3 =
@@ -102,7 +102,7 @@ async function openTab(context: BrowserContext, to = url): Promise<Page> {
 async function photosArrive(): Promise<void> {
   for (let job = 0; job < 50; job++) await jobs.put(`job-${job}`, null)
   const before = await startBrowser('phone', proxy)
-  await waitFor('the list', () =>
+  await pollEvery(100, 'the list', () =>
     before.page.evaluate(async () => (await app.listed().catch(() => 0)) === 50)
   )
   link.cut(true)
@@ -119,7 +119,11 @@ async function photosArrive(): Promise<void> {
   const { context, page: firstTab } = await startBrowser('phone', proxy)
   const page = await openTab(context)
   const unsentAtMost = (count: number) =>
-    waitFor(`${count} unsent files`, async () => (await page.evaluate(() => app.unsent())) <= count)
+    pollEvery(
+      100,
+      `${count} unsent files`,
+      async () => (await page.evaluate(() => app.unsent())) <= count
+    )
   assert.deepEqual(await page.evaluate(async () => [await app.listed(), app.unsent()]), [150, 100])
   console.log('Offline after a crash: 150 jobs are listed, and 100 photos are unsent.')
 
@@ -282,7 +286,8 @@ async function chosenFileIsCopied(): Promise<void> {
   }))
     if (blob.isFile()) rmSync(join(blob.parentPath, blob.name))
   link.cut(false)
-  await waitFor(
+  await pollEvery(
+    100,
     'the loss to be told',
     async () => (await page.evaluate(() => app.refusal())) === 'ERR_IO'
   )

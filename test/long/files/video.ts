@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import type { BrowserContext, Page } from 'playwright'
 import { fileUrl, type FileReference } from '../../../src/entry/nodejs-files.ts'
 import { droppingLink } from '../../setup/dropping-link.ts'
+import { pollEvery } from '../../setup/poll.ts'
 import type { App } from './page.ts'
-import { waitFor } from './waiting.ts'
 
 declare const app: App
 
@@ -52,7 +52,7 @@ export async function videoLives({ folder, url, hasS3, context, openTab }: Stage
   const video = (await page.evaluate(() => app.addChosen())) as FileReference
   await page.evaluate(least => app.hasSent(least), bytes / 3)
   await reload()
-  await waitFor('the upload', async () => (await page.evaluate(() => app.unsent())) === 0)
+  await pollEvery(100, 'the upload', async () => (await page.evaluate(() => app.unsent())) === 0)
   tell(`The upload of ${Math.round(bytes / 1e6)} MB`, 0)
   if (hasS3)
     console.log(
@@ -62,7 +62,7 @@ export async function videoLives({ folder, url, hasS3, context, openTab }: Stage
 
   const before = link.bytes
   await page.evaluate(file => app.fetchAnew(file), video)
-  if (!hasS3) await waitFor('half the download', async () => link.bytes > before + bytes / 2)
+  if (!hasS3) await pollEvery(100, 'half the download', async () => link.bytes > before + bytes / 2)
   await reload()
   assert.equal(await page.evaluate(file => app.keptSize(file), video), bytes)
   tell('Its download', before)
@@ -83,7 +83,7 @@ export async function videoLives({ folder, url, hasS3, context, openTab }: Stage
   console.log('By its URL it plays, and seeks to second 40:', { played, ranges })
 
   const moved = await page.evaluate(file => app.move(file), video)
-  await waitFor('the move', async () => (await page.evaluate(() => app.unsent())) === 0)
+  await pollEvery(100, 'the move', async () => (await page.evaluate(() => app.unsent())) === 0)
   assert.equal((await fetch(fileUrl(url, video))).status, 410)
   await page.goto(fileUrl(url, moved))
   await page.waitForFunction(() => document.querySelector('video')?.duration === 50)

@@ -3,9 +3,9 @@
  * another program takes every free byte. It mounts a tmpfs and an ext4 image, so it needs root.
  */
 import { execFileSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdirSync, rmSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
+import { newFolder } from '../../setup/folders.ts'
 import { playFullServer } from './story.ts'
 
 const run = (program: string, ...words: string[]): unknown => execFileSync(program, words)
@@ -28,7 +28,7 @@ function fill(disk: string): void {
 }
 
 for (const [kind, mount] of Object.entries(mounts)) {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-full-'))
+  const folder = newFolder('full')
   const disk = join(folder, 'disk')
   mkdirSync(disk)
   try {

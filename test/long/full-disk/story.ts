@@ -23,7 +23,7 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import { sessionHandler } from '../../../src/entry/session-server.ts'
 import { patienceMs } from '../../setup/patience.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 
 export interface Setting {
   /** Has the server's storage and the uploads. */

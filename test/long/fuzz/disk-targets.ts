@@ -2,8 +2,7 @@
  * Decoders of what is on a disk. Where a checksum would refuse nearly every mutant, the content is
  * also fuzzed under a correct one.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import {
@@ -39,6 +38,7 @@ import { ownOf } from '../../../src/store/peer/service/said.ts'
 import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
 import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
 import { parseDescription } from '../../../src/store/engine/disk/storage-state.ts'
+import { newFolder } from '../../setup/folders.ts'
 import type { Target } from './fuzz.ts'
 import { key, records, replicaTicket, signer } from './samples.ts'
 
@@ -66,7 +66,7 @@ function jsonRows(
 
 /** The files of a small real database. */
 async function levelFiles(): Promise<Record<'table' | 'log' | 'manifest', Buffer>> {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-fuzz-'))
+  const folder = newFolder('fuzz')
   // The second opening turns the first log into a table.
   for (const run of [1, 2]) {
     const level = new ClassicLevel<Uint8Array, Uint8Array>(folder, {

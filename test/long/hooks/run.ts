@@ -6,15 +6,15 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs, promisify } from 'node:util'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { historyOf } from '../../../src/entry/teams.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { hookedApp } from '../../setup/hooked-app/app.ts'
 import { projectFolder } from '../../setup/project.ts'
 
@@ -113,7 +113,7 @@ async function importInto(collection: string, folder: string): Promise<void> {
 }
 
 for (const part of values.only.split(',')) {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-hooks-'))
+  const folder = newFolder('hooks')
   try {
     await (part === 'webhook' ? webhookDown(folder) : importInto(part, folder))
   } finally {

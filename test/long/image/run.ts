@@ -8,7 +8,6 @@ import {
   chownSync,
   cpSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -16,14 +15,14 @@ import {
   symlinkSync,
   writeFileSync
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { Shell } from '../../setup/followed-page.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll } from '../../setup/scrape.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-image-'))
+const folder = newFolder('image')
 const [app, volume] = [join(folder, 'my-app'), join(folder, 'volume')]
 const buildah = `buildah --root ${folder}/images --runroot ${folder}/run --storage-driver vfs`
 const [port = 0] = await freePorts('127.0.0.1', 1)

@@ -9,14 +9,12 @@ import {
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   writeFileSync
 } from 'node:fs'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
@@ -28,12 +26,12 @@ import {
 } from '../../../src/adapters/libp2p/patches/member-parts.ts'
 import { webSocketBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
+import { folderUntilExit } from '../../setup/folders.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { serve, succeed } from './commands.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'installing-'))
-process.on('exit', () => rmSync(root, { recursive: true, force: true, maxRetries: 3 }))
+const root = folderUntilExit('installing')
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130))
 
 const tool = (name: string): string => join(root, 'tools', 'node_modules', '.bin', name)

@@ -4,9 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { build } from 'vite'
@@ -14,11 +13,11 @@ import { z } from 'zod'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { actionGrants, serveActions } from '../../../src/entry/actions.ts'
 import { authorityOf, createKey, createPeer, issueTicket } from '../../../src/entry/nodejs.ts'
+import { folderUntilExit } from '../../setup/folders.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { succeed } from './commands.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'workerd-'))
-process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+const folder = folderUntilExit('workerd')
 writeFileSync(
   join(folder, 'package.json'),
   '{ "private": true, "allowScripts": { "workerd": true } }'

@@ -13,8 +13,8 @@ import { bucketLink, type BucketLink } from '../../setup/bucket-link.ts'
 import { BuiltStarter } from '../../setup/built-starter.ts'
 import { Shell } from '../../setup/followed-page.ts'
 import { replaced } from '../../setup/local-proxies.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll } from '../../setup/scrape.ts'
 import { Users } from './users.ts'
 
 const { values, positionals } = parseArgs({

@@ -7,7 +7,7 @@ import type { FileReference } from '../../../src/entry/nodejs-files.ts'
 import { stateOfDevice } from '../../../src/app/session/all-work.ts'
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { BuiltStarter } from '../../setup/built-starter.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { enter, openDevice, patiently, type Device } from './device.ts'
 
 /** Each user founds one team, and the ledger has what that must hold. */

@@ -8,8 +8,8 @@ import { chromium } from 'playwright'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { Shell } from '../../setup/followed-page.ts'
 import { serveFriendsPage, Visit } from '../../setup/friends-page.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll } from '../../setup/scrape.ts'
 import {
   buildHome,
   createInternet,

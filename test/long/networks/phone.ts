@@ -15,9 +15,9 @@ import { clockIn, makeSiblings, nameOf, patient, put, valuesAre } from '../../e2
 import { ensureBrowser } from '../../setup/browser.ts'
 import { Shell } from '../../setup/followed-page.ts'
 import { launchOptions } from '../../setup/launch.ts'
+import { poll } from '../../setup/poll.ts'
 import { programWords } from '../../setup/program-process.ts'
 import { scanScreen, scanTerminal } from '../../setup/scan-qr.ts'
-import { poll } from '../../setup/scrape.ts'
 
 const { pictures } = parseArgs({ options: { pictures: { type: 'string' } } }).values
 const laptopIp = '192.168.7.1'

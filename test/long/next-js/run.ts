@@ -4,25 +4,17 @@
  * the installed app for the next run.
  */
 import assert from 'node:assert/strict'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync
-} from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { chromium, type BrowserContext, type Page } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { Shell, stepsOf } from '../../setup/followed-page.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { servedPhoto, uploadSource, wholePhoto } from '../../setup/photo-trip.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll } from '../../setup/scrape.ts'
 
 /** A further route and a further page, which the guide does not have. */
 const ownFiles = {
@@ -52,7 +44,7 @@ const heldApply = `const fs = process.getBuiltinModule('node:fs')
 const quiet = { NEXT_TELEMETRY_DISABLED: '1' }
 const steps = stepsOf('docs/guides/next-js.md')
 const [keptFolder] = process.argv.slice(2)
-const folder = keptFolder ?? mkdtempSync(join(tmpdir(), 'dynamesh-next-'))
+const folder = keptFolder ?? newFolder('next')
 if (keptFolder === undefined) process.on('exit', () => rmSync(folder, { recursive: true }))
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130))
 const app = join(folder, 'chores')

@@ -5,13 +5,12 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { chromium, type Page } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer, text } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import type { OfflinePage } from './page.ts'
@@ -52,7 +51,7 @@ await once(link, 'listening')
 const storedBytes = await fill()
 console.log(`the server has ${entries} entries, whose ids and values take ${storedBytes} bytes`)
 const served = await serveTabPage(new URL('page.ts', import.meta.url))
-const profile = mkdtempSync(join(tmpdir(), 'dynamesh-offline-'))
+const profile = newFolder('offline')
 
 const ready = await inBrowser('the first download', async page => {
   const json = { join: server.status().addresses }

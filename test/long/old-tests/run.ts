@@ -3,11 +3,11 @@
  * runs a release's own tests against a later build. `README.md` beside this file has the rules.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { folderUntilExit } from '../../setup/folders.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { newestRelease, releases } from '../../setup/releases/fixtures.ts'
 import { listedFailures } from './listed-failures.ts'
@@ -43,8 +43,7 @@ const release =
   stop(`${values.release} is none of the releases: ${releases.map(({ name }) => name).join(', ')}.`)
 
 // The name is short, because it is part of the paths of sockets.
-const scratch = mkdtempSync(join(tmpdir(), 'old-'))
-process.on('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }))
+const scratch = folderUntilExit('old')
 // A signal from the terminal also ends Vitest. This process then goes on, and tidies up.
 process.on('SIGINT', () => {})
 const tree = join(scratch, 'tree')

@@ -13,23 +13,23 @@ import {
   chownSync,
   cpSync,
   mkdirSync,
-  mkdtempSync,
   realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
+import { newFolder } from '../../setup/folders.ts'
+import { poll } from '../../setup/poll.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { installProject, run, type InstalledProject } from '../../setup/installed.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
-import { deployFile, poll, scrape, urlOf } from '../../setup/scrape.ts'
+import { deployFile, scrape, urlOf } from '../../setup/scrape.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-deployment-'))
+const folder = newFolder('deployment')
 const children: ChildProcess[] = []
 const user = 1000
 let project: InstalledProject | undefined

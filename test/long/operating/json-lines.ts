@@ -7,19 +7,19 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { parseArgs } from 'node:util'
 import { startServer } from '../../../src/entry/server.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 const { values } = parseArgs({ options: { entries: { type: 'string', default: '100000' } } })
 const entries = Number(values.entries)
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-json-lines-'))
+const folder = newFolder('json-lines')
 const model = `import { counter, flag, record, text } from 'dynamesh'
 const task = record({ title: text(), done: flag(), likes: counter() })
 export const tasksOf = peer => peer.collection('tasks', { of: task })`

@@ -5,20 +5,20 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { newFolder } from '../../setup/folders.ts'
 import { cleanEnvironment } from '../../setup/installed.ts'
 import { startBrowser } from '../../setup/launch.ts'
+import { poll } from '../../setup/poll.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { releases, type Release } from '../../setup/releases/fixtures.ts'
 import type { StoredData } from '../../setup/releases/stored-data.ts'
-import { poll } from '../../setup/scrape.ts'
 
-const project = mkdtempSync(join(tmpdir(), 'dynamesh-old-folders-'))
+const project = newFolder('old-folders')
 const running: RunningPeer[] = []
 process.on('exit', () => {
   for (const { child } of running) child.kill('SIGKILL')

@@ -3,14 +3,15 @@
  * It remembers what was acknowledged.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
+import { poll } from '../../setup/poll.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
-import { poll, samplesOf, scrape, urlOf } from '../../setup/scrape.ts'
+import { samplesOf, scrape, urlOf } from '../../setup/scrape.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 const serverCount = 3
@@ -27,7 +28,7 @@ export async function eventsOf(server: RunningPeer, name: string): Promise<numbe
 
 export class RollingCluster {
   /** A scratch folder, which is removed when the process ends. */
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'dynamesh-upgrade-'))
+  readonly folder: string = newFolder('upgrade')
   readonly servers: RunningPeer[] = []
   /**
    * The address of each server for TCP, and for WebSockets. A server keeps them when it is

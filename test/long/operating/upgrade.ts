@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as today from '../../../src/entry/nodejs.ts'
 import { startBrowser } from '../../setup/launch.ts'
+import { poll } from '../../setup/poll.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { newestRelease } from '../../setup/releases/fixtures.ts'
 import {
@@ -17,7 +18,6 @@ import {
   type StoredData,
   type StoredEntry
 } from '../../setup/releases/stored-data.ts'
-import { poll } from '../../setup/scrape.ts'
 import { builtRelease } from './built-release.ts'
 import { RollingCluster } from './rolling-cluster.ts'
 

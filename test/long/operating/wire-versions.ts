@@ -10,8 +10,9 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createPeer } from '../../../src/entry/nodejs.ts'
 import { protocolVersions } from '../../../src/dynamo/protocol/wire/versions.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { poll, samplesOf, scrape } from '../../setup/scrape.ts'
+import { samplesOf, scrape } from '../../setup/scrape.ts'
 import { eventsOf, RollingCluster } from './rolling-cluster.ts'
 
 const [current, next] = [protocolVersions.max, protocolVersions.max + 1]

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { launchOptions } from '../../setup/launch.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import type { Machines } from './machines.ts'
 import { MediaWindow } from './media-window.ts'
 

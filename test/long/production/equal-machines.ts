@@ -1,6 +1,6 @@
 /** The app grows to three machines that share no file, and each is lost in turn. */
 import assert from 'node:assert/strict'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import {
   audit,
   deadServer,

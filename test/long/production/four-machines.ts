@@ -1,6 +1,6 @@
 /** The starter of 0.4.0 with today's package, by the files and commands that 0.4.0 has given it. */
 import assert from 'node:assert/strict'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { Devices } from './devices.ts'
 import { Ledger, type User } from './ledger.ts'
 import { Machines } from './machines.ts'

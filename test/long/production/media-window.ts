@@ -1,7 +1,7 @@
 /** A window of the starter whose user attaches large photos and voice notes. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { TaskWindow } from '../../setup/task-window.ts'
 
 const photoBytes = { small: 2000, large: 10_000_000 }

@@ -9,11 +9,11 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensureBrowser } from '../../setup/browser.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { Shell } from '../../setup/followed-page.ts'
 import { installed } from '../../setup/s3-server.ts'
 import { projectFolder } from '../../setup/project.ts'
@@ -52,7 +52,7 @@ assert.notEqual(chosen.length, 0, `the words are ${Object.keys(stories).join(', 
 let failed = 0
 for (const [name, { script, app }] of chosen) {
   console.log(`\n${name}`)
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-production-'))
+  const folder = newFolder('production')
   try {
     chmodSync(folder, 0o755)
     await new Shell(folder, `${app}\n${install}`).succeeds()

@@ -1,6 +1,6 @@
 /** One app on its first machine, and then on more, while two users work. */
 import assert from 'node:assert/strict'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { url } from './devices.ts'
 import { growToThree } from './equal-machines.ts'
 import { addServersBeside } from './servers-beside.ts'

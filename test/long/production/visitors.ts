@@ -1,7 +1,7 @@
 /** Strangers who load the page and sign up through the balancer, and the ledger of their accounts. */
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { url } from './devices.ts'
 
 const restMs = 4000

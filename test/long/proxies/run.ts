@@ -4,8 +4,7 @@
  * the cases whose name has it.
  */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium, type JSHandle } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
@@ -25,9 +24,10 @@ import {
   type Site
 } from '../../setup/balanced-edges.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import type { Proxy } from '../../setup/local-proxies.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import type { ShopPage, Visit } from './page.ts'
 
@@ -72,7 +72,7 @@ async function pageScript(): Promise<string> {
 
 async function play({ name, proxy: start, check }: Case): Promise<void> {
   console.log(`\n${name}`)
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-proxies-'))
+  const folder = newFolder('proxies')
   mkdirSync(join(folder, 'site'))
   writeFileSync(
     join(folder, 'site/index.html'),

@@ -12,7 +12,8 @@ import { Credentials } from '../../../src/adapters/libp2p/rendezvous/credentials
 import { RelaySocket } from '../../../src/adapters/libp2p/rendezvous/relay-socket.ts'
 import type { Identity } from '../../../src/dynamo/ports/identity.ts'
 import { testClock, testRandom } from '../../setup/network-peers.ts'
-import { poll, samplesOf } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
+import { samplesOf } from '../../setup/scrape.ts'
 
 const [clusters, peersOfCluster, pairsOfCluster] = [200, 5, 10]
 const rounds = 30

@@ -6,7 +6,7 @@ import { createSecret, type Peer } from '../../../src/entry/nodejs.ts'
 import { platformWith } from '../../../src/platforms/nodejs/platform-parts.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import { startPeer } from '../../../src/store/peer/service/start.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 
 export async function mesh(url: string): Promise<void> {
   const secret = createSecret()

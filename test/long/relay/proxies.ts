@@ -1,17 +1,17 @@
 /** Pages without WebRTC meet through nginx and Caddy, with TLS and the manual's configurations. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chromium, type Page } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { replaced, runCaddy, runNginx } from '../../setup/local-proxies.ts'
+import { poll } from '../../setup/poll.ts'
 import { readText } from '../../setup/project.ts'
-import { deployFile, poll } from '../../setup/scrape.ts'
+import { deployFile } from '../../setup/scrape.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 
 /** nginx closes a connection that has been idle for 60 seconds. */
@@ -24,7 +24,7 @@ function printed(language: string, relay: string): string {
 
 export async function proxies(relay: string): Promise<void> {
   ensurePrograms({ nginx: 'nginx', caddy: 'caddy', openssl: 'openssl' })
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-relay-'))
+  const folder = newFolder('relay')
   const [nginxPort = 0, caddyPort = 0] = await freePorts('127.0.0.1', 2)
   const locations = `${printed('nginx', relay)} location /plain/ { proxy_pass ${relay}; }`
   const nginxText = replaced(deployFile('nginx.conf'), [

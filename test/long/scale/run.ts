@@ -10,10 +10,10 @@
  * Exits with 1 when a bound is missed or an acknowledged write is not there.
  */
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../../setup/folders.ts'
 import { programFile } from '../../setup/peer-process.ts'
 import { PatientClients } from './patient-clients.ts'
 import { ProcessRing } from './process-ring.ts'
@@ -118,7 +118,7 @@ async function curve(folder: string, count: number, durationMs: number): Promise
 
 if (!existsSync(programFile))
   throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-scale-'))
+const folder = newFolder('scale')
 await lifeOfARing(join(folder, 'ring'), Number(values.peers))
 await curve(join(folder, 'curve'), Number(values.peers), Number(values.seconds) * 1000)
 for (const problem of problems) console.log(`! ${problem}`)

@@ -11,10 +11,9 @@
  * use grows.
  */
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
+import { newFolder } from '../../setup/folders.ts'
 import { programFile } from '../../setup/peer-process.ts'
 import { Siege } from './siege.ts'
 
@@ -30,7 +29,7 @@ const { values } = parseArgs({
 
 if (!existsSync(programFile))
   throw new Error('Run `npm run build` first: the peers are processes of the built command line.')
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-strangers-'))
+const folder = newFolder('strangers')
 console.log(`seed ${values.seed}; disks and logs in ${folder}`)
 const { minutes, seed, width, only } = values
 const siege = new Siege({ folder, seed, minutes: Number(minutes), width: Number(width), only })

@@ -6,7 +6,7 @@ import type { Browser } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { Shell, stepsOf } from '../../setup/followed-page.ts'
 import { servedPhoto, uploadSource, wholePhoto } from '../../setup/photo-trip.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 
 const ownFiles = {
   'src/hooks.server.js': `export function handle({ event, resolve }) {

@@ -1,12 +1,12 @@
 /** The step that a page takes towards its server before its network has started. */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { EarlyDial } from '../../../src/adapters/libp2p/early-dial.ts'
 import { sturdyWebSockets } from '../../../src/adapters/libp2p/patches/web-sockets.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import { quietHandlers, testClock, testNetwork } from '../../setup/network-peers.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
 import { until } from '../../setup/until.ts'
 
 const byAddress = (port: number): string => `/ip4/127.0.0.1/tcp/${port}/ws`
@@ -18,17 +18,12 @@ async function begun(targetOf: (port: number) => string) {
   await server.start(quietHandlers)
   onTestFinished(() => server.stop())
   const sockets: Socket[] = []
-  const proxy = createServer(near => {
-    const far = connect(Number(server.addresses()[0]?.split('/')[4]), '127.0.0.1')
-    for (const end of [near, far]) end.on('error', () => undefined)
-    near
-      .once('data', () => sockets.push(near))
-      .pipe(far)
-      .pipe(near)
-  }).listen(0, '127.0.0.1')
-  onTestFinished(() => void proxy.close())
-  await once(proxy, 'listening')
-  const target = targetOf((proxy.address() as AddressInfo).port)
+  const proxy = await tcpProxy(Number(server.addresses()[0]?.split('/')[4]), (near, far) => {
+    near.once('data', () => sockets.push(near))
+    pipeBothWays(near, far)
+  })
+  onTestFinished(proxy.close)
+  const target = targetOf(proxy.port)
   const timers: (() => void)[] = []
   const early = new EarlyDial(target, {
     ...testClock,

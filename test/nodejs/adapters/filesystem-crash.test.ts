@@ -1,7 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -10,6 +8,7 @@ import { textOf } from '../../../src/conformance/storage-tools.ts'
 import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { sample } from '../../setup/sample.ts'
 import { pairOf } from '../../setup/crash-rows.ts'
 
@@ -26,7 +25,7 @@ interface Acknowledged {
 test(
   `a process killed at any moment loses nothing acknowledged and invents nothing (${ROUNDS} rounds)`,
   async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-crash-'))
+    const folder = newFolder('crash')
     const random = prng(SEED)
     const acknowledged: Acknowledged = { pairs: new Set(), counts: new Map() }
     try {

@@ -2,14 +2,14 @@
  * Corrupt bytes in the files of a folder: no row is silently lost or rolled back, and a repair
  * saves the intact rows.
  */
-import { cp, link, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, link, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { repairFolder } from '../../../src/adapters/filesystem/salvage/repair-folder.ts'
 import { bytesOf, del, put, textOf } from '../../../src/conformance/storage-tools.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 /** Places in each file that the sweep damages. */
 const PLACES = Number(process.env['DYNAMESH_DAMAGE_PLACES'] ?? 3)
@@ -23,7 +23,7 @@ type Ending = 'stopped' | 'killed'
 
 /** A table of several blocks, and a log that overwrites and deletes some of its rows. */
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'dynamesh-damage-'))
+  place = newFolder('damage')
   const storage = filesystemStorage(join(place, 'stopped'))
   for (const rows of [60, 20]) {
     await storage.open()

@@ -12,7 +12,6 @@ import {
   truncate,
   writeFile
 } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -23,13 +22,14 @@ import { bytesOf, collect, del, put, textOf } from '../../../src/conformance/sto
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 const ALL = { prefix: new Uint8Array() }
 let place: string
 let folder: string
 
-beforeEach(async () => {
-  place = await mkdtemp(join(tmpdir(), 'dynamesh-failure-'))
+beforeEach(() => {
+  place = newFolder('failure')
   folder = join(place, 'storage')
 })
 

@@ -1,10 +1,10 @@
 /** Dropped rows give their space back to the disk: the folder shrinks. */
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 const rows = 16_000
 const keyOf = (row: number): Uint8Array =>
@@ -17,7 +17,7 @@ let folder = ''
 let storage: Storage
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-reclaim-'))
+  folder = newFolder('reclaim')
   storage = filesystemStorage(folder, {})
   await storage.open()
 })

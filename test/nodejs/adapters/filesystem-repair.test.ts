@@ -6,7 +6,6 @@ import {
   copyFile,
   cp,
   mkdir,
-  mkdtemp,
   readFile,
   readdir,
   rename,
@@ -14,13 +13,13 @@ import {
   truncate,
   writeFile
 } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { collect, put } from '../../../src/conformance/storage-tools.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 const ALL = { prefix: new Uint8Array() }
 const KEYS = Array.from({ length: 90 }, (_, index) => `row/${String(index).padStart(2, '0')}`)
@@ -29,7 +28,7 @@ let copies = 0
 
 /** A storage with several tables and a log, whose first keys were written twice. */
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'dynamesh-repair-'))
+  place = newFolder('repair')
   const storage = await opened(join(place, 'whole'))
   for (const key of KEYS.slice(0, 10)) await storage.write([put(key, 'older'.repeat(20_000))])
   for (const key of KEYS) await storage.write([put(key, key.repeat(20_000))])

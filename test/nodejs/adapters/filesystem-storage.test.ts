@@ -1,18 +1,18 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { describe, test } from 'vitest'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import type { StorageUnderTest } from '../../../src/conformance/storage-case.ts'
 import { storageConformance } from '../../../src/conformance/storage.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 describe('filesystem storage passes the conformance suite', () => {
   storageConformance({ test, create: createPlace })
 })
 
 async function createPlace(options: { readonly bytesMax?: number }): Promise<StorageUnderTest> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-storage-'))
+  const folder = newFolder('storage')
   const format = join(folder, 'FORMAT')
   return {
     storage: () => filesystemStorage(folder, options),

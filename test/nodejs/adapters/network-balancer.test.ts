@@ -1,6 +1,4 @@
 /** Three edge peers behind one address that balances them, below a path and without `announce`. */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import {
@@ -13,6 +11,7 @@ import {
   type PeerOptions,
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
+import { tcpProxy } from '../../setup/tcp-proxy.ts'
 import { eventually } from '../../setup/until.ts'
 
 const key = createKey()
@@ -49,19 +48,14 @@ async function balanced() {
     )
   )
   let turn = 0
-  const server = createServer(outer => {
+  const { port, close } = await tcpProxy(() => {
     const running = edges.filter(edge => edge.status().state !== 'stopped')
-    const inner = connect(
-      Number(/tcp\/(\d+)/.exec(running[turn++ % running.length]?.status().addresses[0] ?? '')?.[1]),
-      '127.0.0.1'
+    return Number(
+      /tcp\/(\d+)/.exec(running[turn++ % running.length]?.status().addresses[0] ?? '')?.[1]
     )
-    for (const socket of [inner, outer])
-      socket.on('error', () => {}).on('close', () => [inner, outer].forEach(each => each.destroy()))
-    outer.pipe(inner).pipe(outer)
   })
-  onTestFinished(() => void server.close())
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  return { edges, port: (server.address() as AddressInfo).port }
+  onTestFinished(close)
+  return { edges, port }
 }
 
 test('a client keeps one connection, and goes on writing and watching when its edge peer stops', async () => {

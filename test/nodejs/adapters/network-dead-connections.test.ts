@@ -2,8 +2,6 @@
  * Connections that died without being closed: after a network change, or behind a router that
  * dropped their state.
  */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { idleMs } from '../../../src/adapters/libp2p/sessions/heartbeat.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
@@ -11,6 +9,7 @@ import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import type { Clock } from '../../../src/dynamo/ports/clock.ts'
 import { testClock, testNetwork } from '../../setup/network-peers.ts'
+import { tcpProxy } from '../../setup/tcp-proxy.ts'
 import { until } from '../../setup/until.ts'
 
 /** Twenty times as fast as real time. The timers that check idle connections never fire. */
@@ -39,29 +38,9 @@ async function start(options: Partial<Libp2pNetworkOptions>): Promise<End> {
 
 /** A proxy to `port`. `die` silences all its current connections. */
 async function wayTo(port: number): Promise<{ readonly address: string; die(): void }> {
-  const pairs: (readonly [Socket, Socket])[] = []
-  const server = createServer(client => {
-    const target = connect({ host: '127.0.0.1', port })
-    for (const socket of [client, target]) socket.on('error', () => undefined)
-    client.pipe(target)
-    target.pipe(client)
-    pairs.push([client, target])
-  })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  onTestFinished(() => {
-    server.close()
-    for (const socket of pairs.flat()) socket.destroy()
-  })
-  return {
-    address: `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`,
-    die: () => {
-      for (const [client, target] of pairs) {
-        client.unpipe(target).resume()
-        target.unpipe(client).resume()
-      }
-    }
-  }
+  const proxy = await tcpProxy(port)
+  onTestFinished(proxy.close)
+  return { address: `/ip4/127.0.0.1/tcp/${proxy.port}`, die: proxy.silence }
 }
 
 const portOf = ({ network }: End): number =>

@@ -1,9 +1,9 @@
 /** A cluster without a secret stays on its machine, also when a proxy is put in front of it. */
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
-import { connect, createServer, type AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
 
 type Headers = Readonly<Record<string, string>>
 
@@ -99,21 +99,17 @@ test('the operator is told once what to do', async () => {
 
 /** A peer that joins `edge` by a proxy which names the client, as most do. */
 async function behindProxy(edge: Peer, options: Partial<PeerOptions>): Promise<Peer> {
-  const proxy = createServer(outer =>
+  const proxy = await tcpProxy(portOf(edge), (outer, inner) =>
     outer.once('data', head => {
-      const inner = connect(portOf(edge), '127.0.0.1')
-      for (const socket of [inner, outer])
-        socket.on('error', () => {}).on('close', () => [inner.destroy(), outer.destroy()])
       inner.write(
         head.toString('latin1').replace('\r\n', '\r\nX-Forwarded-For: 203.0.113.7\r\n'),
         'latin1'
       )
-      outer.pipe(inner).pipe(outer)
+      pipeBothWays(outer, inner)
     })
-  ).listen(0, '127.0.0.1')
-  onTestFinished(() => void proxy.close())
-  await once(proxy, 'listening')
-  const join = `/ip4/127.0.0.1/tcp/${(proxy.address() as AddressInfo).port}/ws`
+  )
+  onTestFinished(proxy.close)
+  const join = `/ip4/127.0.0.1/tcp/${proxy.port}/ws`
   const peer = await createPeer({ ...common, weight: 0, listen: [], join, ...options })
   onTestFinished(() => peer.stop())
   return peer

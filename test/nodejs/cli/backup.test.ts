@@ -1,18 +1,17 @@
 /** `dynamesh backup` and `restore` on real peers, folders and control sockets. */
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { createPeer, createSecret, type Peer } from '../../../src/entry/nodejs.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 test('a backup of a running peer restores into a new folder as a new replica, and a bad file changes nothing', async () => {
-  const place = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
-  onTestFinished(() => rm(place, { recursive: true }))
+  const place = await temporaryFolder()
   const secret = createSecret()
   const started = async (name: string, cluster = 'shop'): Promise<Peer> => {
     const peer = await createPeer({

@@ -1,13 +1,13 @@
 import { createServer } from 'node:net'
 import { once } from 'node:events'
-import { mkdtemp, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseInvocation } from '../../../src/cli/shell/invocation/arguments.ts'
 import { didYouMean } from '../../../src/dynamo/core/text/did-you-mean.ts'
 import { allCommands } from '../../../src/cli/program.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { sample } from '../../setup/sample.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
@@ -142,7 +142,7 @@ describe('a mistake on the command line', () => {
       'evict',
       'leave'
     )
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-words-'))
+    const folder = newFolder('words')
     await fc.assert(
       fc.asyncProperty(name, fc.array(word, { maxLength: 5 }), async (command, words) => {
         const { code, stderr } = await runCommand([command, ...words], { folder })
@@ -233,7 +233,7 @@ describe('a start that fails', () => {
   })
 
   test('asking a folder where no peer runs says how to start one, and exits with 69', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-empty-'))
+    const folder = newFolder('empty')
     const { code, stderr, stdout } = await runCommand(['get', 'a', '--data', folder])
     expect(code).toBe(69)
     expect(stderr).toContain(folder)
@@ -324,7 +324,7 @@ describe('a configuration file', () => {
   test.each(broken)(
     'with %s is refused with the location of the error, and exits with 78',
     async (_, text, ...mentioned) => {
-      const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
+      const folder = newFolder('config')
       await writeFile(join(folder, 'c.json'), text)
       const { code, stderr } = await runCommand(['start', '--config', 'c.json'], { folder })
       expect(stderr).toContain('[ERR_CONFIG]')
@@ -341,7 +341,7 @@ describe('a configuration file', () => {
   })
 
   test('supplies options to the command, and flags override them', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-config-'))
+    const folder = newFolder('config')
     await writeFile(
       join(folder, 'c.json'),
       '{"cluster": "shop", "host": "203.0.113.1", "wsPort": 5}'

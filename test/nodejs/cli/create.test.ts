@@ -1,11 +1,11 @@
 /** What `dynamesh create` refuses. `test/e2e/tutorial.test.ts` runs the app that it writes. */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { typedFolder } from '../../../src/cli/commands/create.ts'
 import { appName } from '../../../src/cli/dev/create/create-app.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { readText } from '../../setup/project.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
@@ -14,7 +14,7 @@ test.each([
   ['a file', '.notes', 74, 'is no folder'],
   ['an empty name', '', 64, 'A path is empty']
 ])('%s is refused, and nothing is written', async (_what, name, code, said) => {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-create-'))
+  const folder = newFolder('create')
   onTestFinished(() => rmSync(folder, { recursive: true }))
   for (const file of ['.DS_Store', '.notes']) writeFileSync(join(folder, file), 'mine')
   const result = await runCommand(['create', name], { folder })

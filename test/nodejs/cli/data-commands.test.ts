@@ -3,10 +3,9 @@
  * it.
  */
 import { once } from 'node:events'
-import { chmod, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { request } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { controlServer, type ControlServer } from '../../../src/platforms/nodejs/control/server.ts'
@@ -14,6 +13,7 @@ import { socketPathBytesMax } from '../../../src/platforms/nodejs/control/endpoi
 import { StoreError } from '../../../src/dynamo/core/errors.ts'
 import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { SmallStore } from './small-store.ts'
 import {
   runCommand,
@@ -25,8 +25,8 @@ let folder: string
 let server: ControlServer
 let store: SmallStore
 
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-cli-'))
+beforeAll(() => {
+  folder = newFolder('cli')
 })
 beforeEach(async () => {
   store = new SmallStore()
@@ -505,7 +505,7 @@ describe('the control socket', () => {
   })
 
   test('left behind by a killed peer is replaced', async () => {
-    const dead = await mkdtemp(join(tmpdir(), 'dynamesh-dead-'))
+    const dead = newFolder('dead')
     await writeFile(join(dead, 'control.sock'), 'not a socket')
     await chmod(join(dead, 'control.sock'), 0o600)
     const other = await controlServer(store.peer, dead)
@@ -514,7 +514,7 @@ describe('the control socket', () => {
   })
 
   test('closes after the requests in flight were answered', async () => {
-    const own = await mkdtemp(join(tmpdir(), 'dynamesh-own-'))
+    const own = newFolder('own')
     const slow = new SmallStore()
     slow.hold = true
     const other = await controlServer(slow.peer, own)

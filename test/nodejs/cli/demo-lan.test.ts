@@ -1,18 +1,19 @@
 /** The parts of `dynamesh demo --lan` that need no network. `npm run long -- phone` runs it whole. */
 import { createHash, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
+import { rm, stat, writeFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
-import { tmpdir, type NetworkInterfaceInfo } from 'node:os'
+import { type NetworkInterfaceInfo } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { demoCertificate } from '../../../src/cli/dev/demo/certificate.ts'
 import { lanHosts } from '../../../src/cli/dev/demo/lan.ts'
 import { pageServer } from '../../../src/cli/dev/demo/page-server.ts'
+import { newFolder } from '../../setup/folders.ts'
 
-const folder = await mkdtemp(join(tmpdir(), 'dynamesh-lan-'))
+const folder = newFolder('lan')
 afterAll(() => rm(folder, { recursive: true }))
 
 test('takes private addresses, with bridges last, and neither a tunnel nor a public address', () => {

@@ -1,16 +1,14 @@
 import { once } from 'node:events'
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { layoutSaver, planEdges, saveLayout } from '../../../src/cli/dev/demo/layout.ts'
-
-const newFolder = (): Promise<string> => mkdtemp(join(tmpdir(), 'dynamesh-layout-'))
+import { temporaryFolder } from '../../setup/peers.ts'
 
 describe('the layout of a demo', () => {
   test('gives each peer ports of its own, and the same ones the next time', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     const plans = await planEdges(folder, 3)
     expect(new Set(plans.flatMap(plan => [plan.port, plan.webSocketPort])).size).toBe(6)
     await saveLayout(folder, plans)
@@ -19,7 +17,7 @@ describe('the layout of a demo', () => {
   })
 
   test('gives a peer new ports when one was taken meanwhile, and keeps those of the other peers', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     const plans = await planEdges(folder, 2)
     await saveLayout(folder, plans)
     const intruder = createServer().listen(plans[0]?.webSocketPort, '127.0.0.1')
@@ -31,7 +29,7 @@ describe('the layout of a demo', () => {
   })
 
   test('of peers that get ready at the same time is saved whole, one after the other', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     const plans = await planEdges(folder, 3)
     const save = layoutSaver(folder, plans)
     const saves = Array.from({ length: 20 }, async (_, index) => {
@@ -51,7 +49,7 @@ describe('the layout of a demo', () => {
     '{"peers": 7}',
     '{"peers": [null, {"name": "edge-1", "port": -1, "webSocketPort": 1}, {"name": 3}]}'
   ])('starts from scratch with the damaged file %j', async text => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     await writeFile(join(folder, 'demo.json'), text)
     const [plan] = await planEdges(folder, 1)
     expect(plan).toMatchObject({ name: 'edge-1', peerId: undefined })
@@ -59,7 +57,7 @@ describe('the layout of a demo', () => {
   })
 
   test('of a folder that cannot be written names the folder', async () => {
-    const folder = await newFolder()
+    const folder = await temporaryFolder()
     await writeFile(join(folder, 'file'), '')
     await expect(saveLayout(join(folder, 'file'), [])).rejects.toMatchObject({
       code: 'ERR_IO',

@@ -1,8 +1,8 @@
 /** `dynamesh demo` as a process with its peers as processes. */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
 import { runProcess, RunningProgram } from '../../setup/program-process.ts'
 import { eventually } from '../../setup/until.ts'
@@ -18,8 +18,8 @@ interface DemoPeer {
 let folder: string
 const started: RunningProgram[] = []
 
-beforeAll(async () => {
-  folder = join(await mkdtemp(join(tmpdir(), 'dynamesh-demo-')), 'data')
+beforeAll(() => {
+  folder = join(newFolder('demo'), 'data')
 })
 afterAll(async () => {
   await Promise.all(started.map(demo => demo.stop('SIGKILL')))

@@ -1,17 +1,17 @@
 /** One process of the demo, on a busy machine, and when the demo around it fails. */
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { EdgeProcess, type EdgeSurroundings } from '../../../src/cli/dev/demo/edge-process.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { choosePorts, type EdgePlan } from '../../../src/cli/dev/demo/layout.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 async function edgeProcess(surroundings: Partial<EdgeSurroundings>): Promise<EdgeProcess> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-edge-'))
+  const folder = newFolder('edge')
   const plan: EdgePlan = {
     name: 'edge-1',
     data: join(folder, 'edge-1'),

@@ -2,8 +2,7 @@
  * Errors of the command line name its own flags and commands, not the options and calls of the
  * library.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { failureJson, failureText } from '../../../src/cli/shell/outcome/failure.ts'
@@ -14,6 +13,7 @@ import type { GetResult } from '../../../src/store/api/requests.ts'
 import { aborted } from '../../../src/store/engine/driver/calls.ts'
 import { getError, putError, rangeError } from '../../../src/store/sync/requests/results.ts'
 import { createPeer, type Peer } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 /** Matches JavaScript names and other advice that applies only to the library. */
@@ -28,7 +28,7 @@ function expectCommandWords(text: string, mentioned: readonly string[]): void {
 let root: string
 let peer: Peer
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dynamesh-words-'))
+  root = newFolder('words')
   peer = await createPeer({ cluster: 'shop', storage: 'memory', listen: [] })
 })
 afterAll(async () => {

@@ -1,13 +1,13 @@
 /** Commands that ask a peer whose process hangs: it takes connections, and never answers. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { createServer, type Server, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 let folder: string
@@ -16,7 +16,7 @@ let connected: Promise<unknown>
 const sockets = new Set<Socket>()
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-hang-'))
+  folder = newFolder('hang')
   server = createServer(socket => {
     sockets.add(socket)
     socket.on('error', () => {})

@@ -1,15 +1,15 @@
 /** `dynamesh start --http-port` as a real process, with the examples of its guide. */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createSecret } from '../../../src/platforms/secret.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { resultOf, RunningPeer } from '../../setup/program-process.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-http-'))
+const folder = newFolder('http')
 const [token, olderToken] = [createSecret(), createSecret()]
 const blockOf = (file: string): string =>
   readmeBlocks().find(block => block.file === file)?.text ?? ''

@@ -1,15 +1,15 @@
 /** Commands that join by an invite link, or at a relay. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { createInvite, createPeer, inviteLink } from '../../../src/entry/nodejs.ts'
 import { startRelay } from '../../../src/entry/relay.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { RunningProgram } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-invite-'))
+const folder = newFolder('invite')
 const relay = await startRelay({ port: 0, host: '127.0.0.1' })
 afterAll(async () => {
   await relay.stop()

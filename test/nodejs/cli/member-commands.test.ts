@@ -1,12 +1,11 @@
 /**
  * The commands about members, over a real control socket, with a store of one process behind it.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { controlServer, type ControlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { StoreError } from '../../../src/dynamo/core/errors.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { SmallStore } from './small-store.ts'
 import {
   runCommand,
@@ -18,8 +17,8 @@ let folder: string
 let server: ControlServer
 let store: SmallStore
 
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'dynamesh-members-'))
+beforeAll(() => {
+  folder = newFolder('members')
 })
 beforeEach(async () => {
   store = new SmallStore()

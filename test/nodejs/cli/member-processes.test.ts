@@ -1,9 +1,9 @@
 /** Peers that join, leave, vanish and are evicted, as processes, by commands. */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ChangePlan } from '../../../src/store/api/members.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
 import { runProcess, RunningPeer, type EventLine } from '../../setup/program-process.ts'
 import { runCommand, type ProgramResult } from '../../setup/test-terminal.ts'
@@ -60,7 +60,7 @@ async function expectAllKeys(
 }
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dynamesh-members-'))
+  root = newFolder('members')
   const first = start('1')
   joinAddress = (await first.addresses())[0] ?? ''
   peers = [first, start('2', '--join', joinAddress), start('3', '--join', joinAddress)]

@@ -2,11 +2,11 @@
  * Peer processes with one owner per key. All keep serving while peers join, and no read misses an
  * acknowledged write.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 
@@ -48,7 +48,7 @@ async function acquainted(): Promise<void> {
 }
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dynamesh-moving-'))
+  root = newFolder('moving')
   await start('1')
   await start('2')
   await acquainted()

@@ -3,17 +3,17 @@
  * and faults.
  */
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { newFolder } from '../../setup/folders.ts'
 import { deployFile, samplesOf, scrape, urlOf } from '../../setup/scrape.ts'
 import { readText } from '../../setup/project.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand, type ProgramResult } from '../../setup/test-terminal.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'dynamesh-operating-'))
+const folder = newFolder('operating')
 const cluster = 'a "shop"'
 let peer: RunningPeer
 const command = (...words: readonly string[]): Promise<ProgramResult> =>

@@ -1,17 +1,17 @@
-import { mkdir, mkdtemp, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { request } from 'node:http'
 import { once } from 'node:events'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openPageServer } from '../../../src/cli/dev/demo/page-port.ts'
 import { pageServer, type PageServer } from '../../../src/cli/dev/demo/page-server.ts'
+import { newFolder } from '../../setup/folders.ts'
 
 let server: PageServer
 let folder: string
 
 beforeAll(async () => {
-  const root = await mkdtemp(join(tmpdir(), 'dynamesh-page-'))
+  const root = newFolder('page')
   folder = join(root, 'web')
   await mkdir(join(folder, 'assets'), { recursive: true })
   await writeFile(join(root, 'secret.txt'), 'secret')

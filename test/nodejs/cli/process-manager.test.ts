@@ -1,17 +1,16 @@
 /** PM2 and its like keep a message channel to their children, and stop them by a signal. */
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSecret } from '../../../src/entry/nodejs.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { programWords } from '../../setup/program-process.ts'
 
 test('a peer that was forked stops cleanly on SIGINT', async () => {
-  const data = await mkdtemp(join(tmpdir(), 'managed-'))
-  onTestFinished(() => rm(data, { recursive: true, force: true }))
+  const data = await temporaryFolder()
   const words = ['start', '--cluster', 'shop', '--data', data, '--port', '0', '--ws-port', '0']
   const peer = fork(programWords[1] ?? '', words, { silent: true, execArgv: [] })
   onTestFinished(() => void peer.kill('SIGKILL'))
@@ -22,8 +21,7 @@ test('a peer that was forked stops cleanly on SIGINT', async () => {
 
 /** Runs a line of the shell that ends in `dynamesh start`, until the server is ready. */
 async function started(before: string, flags: string) {
-  const cwd = await mkdtemp(join(tmpdir(), 'managed-'))
-  onTestFinished(() => rm(cwd, { recursive: true, force: true }))
+  const cwd = await temporaryFolder()
   await writeFile(join(cwd, 'secret'), createSecret(), { mode: 0o600 })
   const start = `exec "$0" "$1" start --cluster shop --data data --port 0 --ws-port 0 --json`
   const peer = spawn('bash', ['-c', `${before}\n${start} ${flags}`, ...programWords], {

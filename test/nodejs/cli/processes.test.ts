@@ -1,11 +1,11 @@
 /** The command line as users run it: processes that talk to processes. */
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { valueBytesMax } from '../../../src/dynamo/core/limits.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
 import {
   programWords,
@@ -27,7 +27,7 @@ const cluster = ['--cluster', 'processes']
 const unreachable = '/ip4/127.0.0.1/tcp/1/p2p/12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dynamesh-processes-'))
+  root = newFolder('processes')
   const first = new RunningPeer(join(root, '1'), cluster)
   joinAddress = (await first.addresses())[0] ?? ''
   peers = [

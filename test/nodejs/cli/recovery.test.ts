@@ -1,9 +1,9 @@
 /** Runs the commands of `docs/operating/recovery.md` on real servers, section by section. */
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { createPeer, createSecret, memoryStorage, type Peer } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { readText } from '../../setup/project.ts'
 import { long } from '../../setup/sample.ts'
@@ -109,7 +109,7 @@ async function expectAllAt(server: RunningPeer, otherKeys = 0): Promise<void> {
 }
 
 beforeAll(async () => {
-  root = await mkdtemp(join(tmpdir(), 'dynamesh-recovery-'))
+  root = newFolder('recovery')
   await writeFile(join(root, 'shop.secret'), secret, { mode: 0o600 })
 })
 

@@ -1,10 +1,10 @@
 /** `dynamesh salvage` on the real folder of a peer that lost a table. */
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createPeer } from '../../../src/entry/nodejs.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 let place: string
@@ -13,7 +13,7 @@ let peerId: string
 const keys = 80
 
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'dynamesh-repair-'))
+  place = newFolder('repair')
   data = join(place, 'data')
   const peer = await started()
   peerId = peer.peerId

@@ -2,8 +2,8 @@
  * Files, variables and paths as people save and type them: each gives the same result as the plain
  * one, or a message with the cause.
  */
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { homedir, tmpdir } from 'node:os'
+import { mkdir, readdir, writeFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { entryOptions } from '../../../src/cli/access/secrets.ts'
@@ -21,6 +21,7 @@ import {
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
 import { parseTicketText, ticketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
@@ -49,8 +50,7 @@ async function terminalWith(
   environment: Terminal['environment'] = {},
   notes: string[] = []
 ): Promise<Terminal> {
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-saved-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = await temporaryFolder()
   await writeFile(join(folder, 'saved'), content)
   return { folder, environment, note: (text: string) => void notes.push(text) } as Terminal
 }

@@ -1,27 +1,25 @@
 /** A cluster with a secret, from the command line. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { runProcess, RunningPeer } from '../../setup/program-process.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 
-async function folder(): Promise<string> {
-  const made = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
-  onTestFinished(() => rm(made, { recursive: true, force: true }))
-  return made
-}
-
 async function secretFile(name: string): Promise<string> {
-  const file = join(await folder(), name)
+  const file = join(await temporaryFolder(), name)
   await writeFile(file, (await runCommand(['secret'])).text)
   return file
 }
 
 async function start(words: readonly string[]): Promise<RunningPeer> {
-  const peer = new RunningPeer(join(await folder(), 'data'), ['--cluster', 'guarded', ...words])
+  const peer = new RunningPeer(join(await temporaryFolder(), 'data'), [
+    '--cluster',
+    'guarded',
+    ...words
+  ])
   onTestFinished(async () => void (await peer.stop()))
   await peer.ready()
   return peer
@@ -57,7 +55,14 @@ describe('a secret on the command line', () => {
     const first = await start(['--secret-file', await secretFile('shop.secret')])
     const [address = ''] = await first.addresses()
     for (const words of [[], ['--secret-file', await secretFile('other.secret')]]) {
-      const place = ['--data', join(await folder(), 'data'), '--port', '0', '--ws-port', '0']
+      const place = [
+        '--data',
+        join(await temporaryFolder(), 'data'),
+        '--port',
+        '0',
+        '--ws-port',
+        '0'
+      ]
       const refused = await runProcess([
         'start',
         '--cluster',
@@ -78,7 +83,7 @@ describe('a secret on the command line', () => {
     const refused = await runCommand(
       ['start', '--cluster', 'guarded', '--host', '0.0.0.0', '--port', '0', '--ws-port', '0'],
       {
-        folder: await folder()
+        folder: await temporaryFolder()
       }
     )
     expect(refused.code).not.toBe(0)
@@ -91,7 +96,7 @@ describe('a secret on the command line', () => {
     for (const given of [secret, secret.repeat(20)]) {
       const refused = await runCommand(
         ['start', '--cluster', 'guarded', '--verbose', '--secret-file', given],
-        { folder: await folder() }
+        { folder: await temporaryFolder() }
       )
       expect(refused.code).not.toBe(0)
       expect(refused.stderr).toMatch(/--secret-file .*not the secret itself/)
@@ -100,13 +105,13 @@ describe('a secret on the command line', () => {
   })
 
   test('is refused where its file is empty or weak, without being quoted', async () => {
-    const file = join(await folder(), 'weak')
+    const file = join(await temporaryFolder(), 'weak')
     for (const weak of ['', 'swordfish\n']) {
       await writeFile(file, weak)
       const refused = await runCommand(
         ['start', '--cluster', 'guarded', '--port', '0', '--ws-port', '0', '--secret-file', file],
         {
-          folder: await folder()
+          folder: await temporaryFolder()
         }
       )
       expect(refused.stderr).toMatch(/ERR_SECRET_WEAK/)

@@ -2,12 +2,11 @@
  * A write carries no signature of its own. Its connection authenticates it, under the key of the
  * peer that sends it.
  */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo } from 'node:net'
-import { pipeline, Transform } from 'node:stream'
+import { Transform } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { keyTexts, nextEvent, reachableMembers, startPeer, until } from '../../setup/peers.ts'
+import { tcpProxy } from '../../setup/tcp-proxy.ts'
 
 test('a replica write that was altered on its way is not stored, and its connection is closed', async () => {
   const value = 'v'.repeat(10_000)
@@ -17,15 +16,14 @@ test('a replica write that was altered on its way is not stored, and its connect
     isAltering && chunk.length > value.length
       ? chunk.map((byte, index) => (index === value.length / 2 ? byte ^ 1 : byte))
       : chunk
-  const proxy = createServer(socket => {
+  const proxy = await tcpProxy(port, (client, server) => {
     const altering = new Transform({
       transform: (chunk: Buffer, _encoding, done) => done(null, alter(chunk))
     })
-    pipeline(socket, altering, connect(port, '127.0.0.1'), socket, () => socket.destroy())
+    client.pipe(altering).pipe(server).pipe(client)
   })
-  await once(proxy.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void proxy.close())
-  const announce = [`/ip4/127.0.0.1/tcp/${(proxy.address() as AddressInfo).port}`]
+  onTestFinished(proxy.close)
+  const announce = [`/ip4/127.0.0.1/tcp/${proxy.port}`]
   const replica = await startPeer({ listen: [`/ip4/127.0.0.1/tcp/${port}`], announce })
   const writer = await startPeer({ listen: [], join: announce })
   await until(writer, () => reachableMembers(writer) === 2)

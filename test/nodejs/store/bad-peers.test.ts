@@ -3,9 +3,7 @@
  * stored is lost. The ids are those of the catalogue of bad inputs that this project keeps with its
  * design.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { FrameKind } from '../../../src/adapters/libp2p/frame.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
@@ -28,6 +26,7 @@ import {
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
 import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { testRandom } from '../../setup/network-peers.ts'
 import {
   frame,
@@ -359,7 +358,7 @@ test('another value under the dot of a stored one: the higher request id wins, t
     { kind: 'equivocation', culprit: guest.identity.peerId, key: 'copied' }
   ])
   expect([events, warnings]).toEqual([host.status().misconduct, host.status().misconduct])
-  const folder = await mkdtemp(join(tmpdir(), 'dynamesh-liar-'))
+  const folder = newFolder('liar')
   const server = await controlServer(Object.assign(host, ringTools(host)), folder)
   onTestFinished(() => server.close(async () => {}).then(() => rm(folder, { recursive: true })))
   const { text } = await runCommand(['status', '--data', folder])

@@ -1,9 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
 import { secretProblem } from '../../../src/store/engine/input/secret.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 
 const [secret, newSecret] = [createSecret(), createSecret()]
@@ -18,12 +17,6 @@ async function start(options: Partial<PeerOptions> = {}): Promise<Peer> {
   const peer = await createPeer({ cluster: 'shop', storage: 'memory', listen, ...options })
   peers.push(peer)
   return peer
-}
-
-async function folder(): Promise<string> {
-  const made = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
-  onTestFinished(() => rm(made, { recursive: true, force: true }))
-  return made
 }
 
 /** The refusal that `peer` reports next. */
@@ -107,7 +100,7 @@ describe('a peer that nobody lets in', () => {
     'does not start when it is new and %s, and can be corrected in the same folder',
     async (_how, theirs, ours, why) => {
       const ada = await start(theirs)
-      const storage = await folder()
+      const storage = await temporaryFolder()
       const error = await start({
         ...ours,
         storage,
@@ -135,7 +128,7 @@ describe('a peer that nobody lets in', () => {
   test.each(ways)(
     'starts with its data when it was a member and %s, and says why it is alone',
     async (_how, theirs, ours, why) => {
-      const storage = await folder()
+      const storage = await temporaryFolder()
       const first = await start({ ...ours })
       const ben = await start({ ...ours, storage, join: addresses(first) })
       await ben.put('list', null, 'milk', { w: 2 })
@@ -153,7 +146,7 @@ describe('a peer that nobody lets in', () => {
   )
 
   test('says why it is alone when it keeps running while the others start again with another secret', async () => {
-    const storage = await folder()
+    const storage = await temporaryFolder()
     const before = await start({ secret, storage })
     const ben = await start({ secret, join: addresses(before) })
     await before.stop()
@@ -185,8 +178,7 @@ describe('a peer that nobody lets in', () => {
 
 describe('a cluster whose peers all restart with only a new secret', () => {
   test('has the same members and data', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
-    onTestFinished(() => rm(folder, { recursive: true, force: true }))
+    const folder = await temporaryFolder()
     const names = ['ada', 'ben', 'cyd']
     const run = async (options: Partial<PeerOptions>): Promise<readonly Peer[]> => {
       const started: Peer[] = []
@@ -213,8 +205,7 @@ describe('a cluster whose peers all restart with only a new secret', () => {
   })
 
   test('is not opened without a secret by mistake', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-secret-'))
-    onTestFinished(() => rm(folder, { recursive: true, force: true }))
+    const folder = await temporaryFolder()
     await (await start({ storage: folder, secret })).stop()
     await expect(start({ storage: folder })).rejects.toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
     expect((await start({ storage: folder, open: true })).status().state).toBe('up')

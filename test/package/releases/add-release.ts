@@ -5,8 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import {
@@ -17,13 +16,14 @@ import {
   issueTicket,
   type Peer
 } from '../../../src/entry/nodejs.ts'
+import { folderUntilExit } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
+import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { releasesFolder, type Expected, type StoredFolder } from '../../setup/releases/fixtures.ts'
 import { hintsOf, keysOf, stopAll, untilMet } from '../../setup/releases/servers.ts'
-import { poll } from '../../setup/scrape.ts'
 import { Declarations } from './declarations.ts'
 import { saveDepot } from './depot-samples.ts'
 import { Draft } from './draft.ts'
@@ -66,8 +66,7 @@ if (changed !== '')
     `A release writes its own fixtures, and these files differ from ${name}. Commit them, or take them from ${name}:\n${changed}`
   )
 
-const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-release-'))
-process.on('exit', () => rmSync(scratch, { recursive: true, force: true }))
+const scratch = folderUntilExit('release')
 const draft = new Draft(scratch)
 
 /** The secret and the key of the ticket's authority are made for these files, and guard nothing. */

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { agree } from '../../../src/entry/agree.ts'
 import { createKey, type Live } from '../../../src/entry/nodejs.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import {
   deriveLabels,
   filesIn,

@@ -1,10 +1,10 @@
 /** The work that a release's bindings left unfinished goes on with today's code. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { agree } from '../../../src/entry/agree.ts'
 import type { DataTypeCollection } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { releases } from '../../setup/releases/fixtures.ts'
 import { loopback } from '../../setup/releases/servers.ts'
 import {
@@ -21,7 +21,7 @@ import {
 import { putClockBack } from './earlier-clock.ts'
 import { startServer } from './team.ts'
 
-const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+const scratch = newFolder('releases')
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 async function contentOf<Value>(list: DataTypeCollection<Value>): Promise<Record<string, Value>> {

@@ -1,10 +1,10 @@
 /** The programs of a release's documents that have several files, or are not JavaScript. */
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createSecret } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { resultOf, RunningPeer } from '../../setup/program-process.ts'
 import { releases } from '../../setup/releases/fixtures.ts'
 import { long } from '../../setup/sample.ts'
@@ -29,7 +29,7 @@ describe.each(releases.filter(release => release.has('examples.json')))(
       let server: RunningPeer
 
       beforeAll(async () => {
-        folder = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+        folder = newFolder('releases')
         const collections = examples['shop-collections.js']?.replace('dynamesh', library) ?? ''
         writeFiles(folder, { 'http.token': createSecret(), 'collections.mjs': collections })
         const files = [

@@ -3,8 +3,7 @@
  * Otherwise that release would take the new data for its own, and misread it. A format with a
  * higher number is free until the next release is added.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import protobuf from 'protobufjs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -32,6 +31,7 @@ import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
 import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/sync/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { readText } from '../../setup/project.ts'
 import {
   compatibleReleases,
@@ -55,7 +55,7 @@ interface Stored {
   readonly schema: string
 }
 
-const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+const scratch = newFolder('releases')
 let now: Stored
 
 const numberIn = (text: Buffer): number =>

@@ -3,9 +3,9 @@
  * it prints the same.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { newFolder } from '../../setup/folders.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { releases, type Release } from '../../setup/releases/fixtures.ts'
 import { long } from '../../setup/sample.ts'
@@ -37,7 +37,7 @@ function projectWith(declarations: Files): string {
 }
 
 beforeAll(async () => {
-  scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+  scratch = newFolder('releases')
   workspace = workspaceIn(scratch)
   today = declarationsOf(projectFolder)
   const earlier = releases.map(release =>

@@ -12,6 +12,7 @@ import * as library from '../../../src/entry/nodejs.ts'
 import type { Collection, Context, Peer } from '../../../src/entry/nodejs.ts'
 import { move, placeFor } from '../../../src/entry/order.ts'
 import { deleteDoc, syncDoc, type SyncedDoc } from '../../../src/entry/yjs.ts'
+import { poll } from '../../setup/poll.ts'
 import type { Expected } from '../../setup/releases/fixtures.ts'
 import { cardsOf } from '../../setup/releases/servers.ts'
 import { bytesOf, collectionOf, described, keyOf } from '../../setup/releases/stored-data.ts'
@@ -21,7 +22,6 @@ import type {
   StoredEntry,
   StoredKey
 } from '../../setup/releases/stored-data.ts'
-import { poll } from '../../setup/scrape.ts'
 import { caughtUp } from './feed-reader.ts'
 
 /**

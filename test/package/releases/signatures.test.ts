@@ -1,10 +1,10 @@
 /**
  * The comparison of signatures finds the changes that break a program, and lets the others pass.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { newFolder } from '../../setup/folders.ts'
 import { Declarations } from './declarations.ts'
 import { installDeclarations } from './programs.ts'
 import { brokenSignatures } from './signatures.ts'
@@ -226,7 +226,7 @@ let scratch: string
 let found: readonly (readonly string[])[]
 
 beforeAll(() => {
-  scratch = mkdtempSync(join(tmpdir(), 'dynamesh-signatures-'))
+  scratch = newFolder('signatures')
   // Only pages get this entry, so a check of the main entry under Node.js would find nothing.
   const exports = { './part': { browser: './dist/api.d.ts', default: './dist/empty.d.ts' } }
   const install = (name: string, change = (text: string): string => text): string =>

@@ -3,12 +3,12 @@
  * release's files.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { DatabaseDump } from '../../setup/releases/database-dump.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
@@ -33,7 +33,7 @@ let browser: Browser
 let page: TabPage
 
 beforeAll(async () => {
-  scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+  scratch = newFolder('releases')
   ;[browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
 })
 

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import { poll } from '../../setup/poll.ts'
 import type { TicketRoute } from '../../setup/releases/device-script.ts'
 import type { Device } from '../../setup/releases/device.ts'
 import { keysOf, untilMet } from '../../setup/releases/servers.ts'
@@ -17,7 +18,6 @@ import {
   type StoredData,
   type StoredEntry
 } from '../../setup/releases/stored-data.ts'
-import { poll } from '../../setup/scrape.ts'
 import type { Draft } from './draft.ts'
 import { fill } from './samples.ts'
 import {

@@ -2,11 +2,11 @@
  * What a release stored in a cluster with an authority: outboxes, kept lists, graves and tickets.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import * as library from '../../../src/entry/nodejs.ts'
 import type { KeyInput, Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { TicketRoute } from '../../setup/releases/device-script.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
@@ -25,7 +25,7 @@ import {
 } from './team.ts'
 import type { Client, StoredClient, Team } from './team.ts'
 
-const scratch = mkdtempSync(join(tmpdir(), 'dynamesh-releases-'))
+const scratch = newFolder('releases')
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 const addressesOf = (server: Peer): readonly string[] =>

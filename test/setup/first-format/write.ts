@@ -4,14 +4,14 @@
  *
  *     node test/setup/first-format/write.ts CHECKOUT_OF_ab2b810 CHECKOUT_OF_817c4ac
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import type * as Library from '../../../src/entry/nodejs.ts'
 import { rowsOnDisk } from '../disk-rows.ts'
+import { newFolder } from '../folders.ts'
 import {
   clusterEntries,
   clusterName,
@@ -25,7 +25,7 @@ import { oddKeys } from './odd-keys.ts'
 const load = (checkout = ''): Promise<typeof Library> =>
   import(pathToFileURL(join(checkout, 'src/entry/nodejs.ts')).href)
 const [first, second] = [await load(process.argv[2]), await load(process.argv[3])]
-const place = mkdtempSync(join(tmpdir(), 'dynamesh-first-format-'))
+const place = newFolder('first-format')
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 
 function start(

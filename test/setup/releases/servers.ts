@@ -6,7 +6,7 @@ import * as library from '../../../src/entry/nodejs.ts'
 import type { Collection, GetOptions, Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { inColumns, place, type Place } from '../../../src/entry/order.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
-import { poll } from '../scrape.ts'
+import { poll } from '../poll.ts'
 import type { Release } from './fixtures.ts'
 import { described, failuresOf, lossesOf, type Probe, type StoredData } from './stored-data.ts'
 

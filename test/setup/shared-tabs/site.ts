@@ -6,9 +6,7 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { BrowserContext, Page } from 'playwright'
 import { build, type Rolldown } from 'vite'
@@ -23,7 +21,9 @@ import {
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
 import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
+import { newFolder } from '../folders.ts'
 import { openProfile } from '../launch.ts'
+import { pollEvery } from '../poll.ts'
 
 /** Each ends a tab, and may return a function that brings it back. */
 export const deaths: Readonly<
@@ -69,11 +69,9 @@ export async function eventually(
   problem: () => Promise<string | undefined>,
   timeoutMs = 90_000
 ): Promise<void> {
-  const over = AbortSignal.timeout(timeoutMs)
-  for (let found = await problem(); found !== undefined; found = await problem()) {
-    if (over.aborted) throw new Error(found)
-    await pause(100)
-  }
+  let found: string | undefined
+  const isSolved = async (): Promise<boolean> => (found = await problem()) === undefined
+  await pollEvery(100, () => found ?? '', isSolved, timeoutMs)
 }
 
 export class Site {
@@ -96,7 +94,7 @@ export class Site {
   }
 
   async start(): Promise<void> {
-    this.#folder = await mkdtemp(join(tmpdir(), 'dynamesh-site-'))
+    this.#folder = newFolder('site')
     this.#ends.push(() => rm(this.#folder, { recursive: true, force: true, maxRetries: 5 }))
     await this.startEdge()
     await this.#serve()

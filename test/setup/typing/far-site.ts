@@ -2,16 +2,15 @@
  * `app.ts` in a leading and a following tab of a real Chromium, 300 ms of round trip away from
  * their server.
  */
-import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { connect, createServer, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Page } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer, record, text, type DataTypeCollection } from '../../../src/entry/nodejs.ts'
+import { newFolder } from '../folders.ts'
 import { openProfile } from '../launch.ts'
 import { serveTabPage } from '../tab-page.ts'
+import { tcpProxy } from '../tcp-proxy.ts'
 import type { typing as app } from './app.ts'
 
 declare global {
@@ -39,7 +38,7 @@ export async function startFarSite(rows: number, limit: number): Promise<FarSite
     for (const end of ends.splice(0).toReversed()) await end()
   }
   try {
-    const folder = await mkdtemp(join(tmpdir(), 'dynamesh-typing-'))
+    const folder = newFolder('typing')
     ends.push(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
     const [port = 0] = await freePorts('127.0.0.1', 1)
     const line = await slowLine(port)
@@ -92,20 +91,16 @@ async function slowLine(
   to: number
 ): Promise<{ port: number; hold: () => () => void; close: () => void }> {
   let released = Promise.resolve()
-  const server = createServer({ noDelay: true }, near => {
-    const far = connect({ port: to, host: '127.0.0.1', noDelay: true })
+  const { port, close } = await tcpProxy(to, (near, far) => {
     near.on('data', data => setTimeout(() => far.write(data), roundTripMs / 2))
     far.on('data', data =>
       setTimeout(() => void released.then(() => near.write(data)), roundTripMs / 2)
     )
-    for (const socket of [near, far])
-      socket.on('error', () => undefined).on('close', () => [near, far].map(each => each.destroy()))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   const hold = (): (() => void) => {
     const { promise, resolve } = Promise.withResolvers<void>()
     released = promise
     return resolve
   }
-  return { port: (server.address() as AddressInfo).port, hold, close: () => void server.close() }
+  return { port, hold, close }
 }

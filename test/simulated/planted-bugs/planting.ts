@@ -1,10 +1,10 @@
 /** Plants a bug in a copy of the sources, so that the simulator can be run with it. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { spawnSync } from 'node:child_process'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { goSettings } from '../../setup/cpu-settings.ts'
+import { newFolder } from '../../setup/folders.ts'
 import type { PlantedBug } from './planted-bug.ts'
 
 const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
@@ -34,7 +34,7 @@ export function occurrences({ file, find }: PlantedBug): number {
  * Copies the sources and plants `bug`, if given. Throws unless the bug's text occurs exactly once.
  */
 export function plant(bug: PlantedBug | undefined): Planting {
-  const folder = mkdtempSync(join(tmpdir(), 'dynamesh-planted-'))
+  const folder = newFolder('planted')
   for (const part of [
     'package.json',
     'tsconfig.json',

@@ -1,10 +1,8 @@
 /** Buckets for tests: a small S3 in memory, and MinIO and SeaweedFS if they are on the PATH. */
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { createServer, request as forward, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import {
   folderStorage,
@@ -13,6 +11,7 @@ import {
   type FileStorage,
   type S3Options
 } from '../../../../src/entry/files-server.ts'
+import { newFolder } from '../../../setup/folders.ts'
 import { startMinio } from '../../../setup/minio.ts'
 import { installed, type S3Server } from '../../../setup/s3-server.ts'
 import { startSeaweed } from '../../../setup/seaweed.ts'
@@ -48,7 +47,7 @@ export async function bucketOn(server: string): Promise<{
   let [listener, key] = [smallS3(), { accessKeyId: 'test', secretAccessKey: 'test' }]
   const real = realServers.find(({ name }) => name === server)
   if (real !== undefined) {
-    folder ??= mkdtempSync(join(tmpdir(), 'dynamesh-buckets-'))
+    folder ??= newFolder('buckets')
     const starting = started.get(server) ?? real.start(real.program ?? '', folder)
     started.set(server, starting)
     const { options } = await starting
@@ -70,7 +69,7 @@ export async function bucketOn(server: string): Promise<{
 
 /** The handler on one of `storages`. */
 export async function serveOn(kind: string, options: Partial<FilesHandlerOptions> = {}) {
-  const own = mkdtempSync(join(tmpdir(), 'dynamesh-uploads-'))
+  const own = newFolder('uploads')
   onTestFinished(() => rmSync(own, { recursive: true, maxRetries: 3 }))
   const { storage, proxy } =
     kind === 'a folder' ? { storage: folderStorage(own), proxy: undefined } : await bucketOn(kind)

@@ -1,10 +1,9 @@
 /** The handler with a folder, over real sockets, and devices under Node.js that use it. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { globSync, rmSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import {
@@ -14,6 +13,7 @@ import {
 } from '../../../../src/entry/files-server.ts'
 import { nodejsListener } from '../../../../src/entry/http.ts'
 import { openFiles, type Files, type FilesOptions } from '../../../../src/entry/nodejs-files.ts'
+import { newFolder } from '../../../setup/folders.ts'
 import { until } from '../../../setup/until.ts'
 
 /** Stands before the handler, as a proxy does. */
@@ -32,7 +32,7 @@ export const refusal = (files: Files) => until(() => files.uploads().snapshot().
 export const code = (code: string) => ({ code })
 
 export async function serve(options: Partial<FilesHandlerOptions> = {}) {
-  const root = mkdtempSync(join(tmpdir(), 'dynamesh-files-'))
+  const root = newFolder('files')
   const pass: Middleware = (_request, _response, next) => next()
   const state = {
     away: new Set<string>(),

@@ -1,10 +1,9 @@
 /** Apps that wrap a storage, or take files out of it by themselves. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { folderStorage, type FileStorage } from '../../../../src/entry/files-server.ts'
+import { newFolder } from '../../../setup/folders.ts'
 import { until } from '../../../setup/until.ts'
 import { bucketOn, s3Servers, serveOn, stopBuckets, storages } from './buckets.ts'
 import { areEqual, blobOf, code, sent, serve } from './file-server.ts'
@@ -12,7 +11,7 @@ import { areEqual, blobOf, code, sent, serve } from './file-server.ts'
 afterAll(stopBuckets)
 
 function folder(): FileStorage {
-  const root = mkdtempSync(join(tmpdir(), 'dynamesh-uploads-'))
+  const root = newFolder('uploads')
   onTestFinished(() => rmSync(root, { recursive: true, maxRetries: 3 }))
   return folderStorage(root)
 }

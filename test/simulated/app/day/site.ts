@@ -1,6 +1,5 @@
 /** The app's web site: its logins, its routes, and the real handler for files on a real folder. */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SessionHandler } from '../../../../src/app/session/handler.ts'
 import {
@@ -10,6 +9,7 @@ import {
 } from '../../../../src/entry/files-server.ts'
 import { isStoreError, type TicketGrant } from '../../../../src/entry/public.ts'
 import { serveTeams, type TeamServer } from '../../../../src/entry/teams-server.ts'
+import { newFolder } from '../../../setup/folders.ts'
 import type { Process } from '../rules/stage.ts'
 import { serveApp } from './app.ts'
 import type { World } from './device.ts'
@@ -60,7 +60,7 @@ export class Site {
   readonly #rights: Rights
   readonly #traffic: Traffic
   readonly #referee: Referee
-  readonly #folder = mkdtempSync(join(tmpdir(), 'dynamesh-day-'))
+  readonly #folder = newFolder('day')
   readonly #uploads = join(this.#folder, 'uploads')
   readonly #apps = new WeakMap<object, SessionHandler>()
   readonly #teams = new WeakMap<object, TeamServer<typeof rules>>()
