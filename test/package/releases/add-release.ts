@@ -1,7 +1,7 @@
 /**
  * `npm run long -- add-release [COMMIT]`: makes a commit a release, by default the one that is
  * checked out. It writes that commit's stored data, names, declarations and programs into a new
- * folder beside this file. From then on `npm test` holds every later commit to them.
+ * folder beside this file. From then on CI holds every later commit to them.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
