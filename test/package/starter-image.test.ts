@@ -109,7 +109,7 @@ test(
       .replace('=/app', `=${image}`)
     const run = (command: string): Shell =>
       new Shell(image, `export ${variables} HOST=127.0.0.1 PORT=${port}; exec ${command}`)
-    const health = (): Promise<number | null> => run(commandOf(all('HEALTHCHECK')[0])).ended
+    const health = (): Promise<unknown> => run(commandOf(all('HEALTHCHECK')[0])).ended
     expect(await health()).toBe(1)
     const container = run(commandOf(all('CMD')[0]))
     onTestFinished(() => container.stop('SIGKILL'))
