@@ -65,9 +65,9 @@ export function vitestTally(exitCode: number, report: Report | undefined): Tally
  */
 export function failuresOf(report: Report | undefined): readonly string[] {
   return (report?.testResults ?? []).flatMap(({ name, status, message, assertionResults }) => {
-    if (status === 'failed' && assertionResults.length === 0)
-      return [`${name}: ${reasonOf(message)}`]
     const failed = assertionResults.filter(test => test.status === 'failed')
+    // The file could not be loaded, or one of its hooks has failed.
+    if (status === 'failed' && failed.length === 0) return [`${name}: ${reasonOf(message)}`]
     return failed.map(
       ({ fullName, failureMessages }) =>
         `${name}: ${fullName}: ${reasonOf(failureMessages[0] ?? '')}`
