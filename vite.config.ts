@@ -89,7 +89,14 @@ export default defineConfig({
   server: { host: '127.0.0.1' },
   test: {
     expect: { poll: { timeout: patienceMs } },
-    tags: [{ name: 'long', description: 'Left out by `npm test`. CI runs these in rotation.' }],
+    // The timeout only ends a test that hangs. In CI, a long test shares the cores with others.
+    tags: [
+      {
+        name: 'long',
+        timeout: 600_000,
+        description: 'Left out by `npm test`. CI runs these in rotation.'
+      }
+    ],
     projects: [
       underNodejs('unit'),
       underNodejs('simulated'),
