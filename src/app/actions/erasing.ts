@@ -4,6 +4,7 @@
  */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { pause } from '../../store/support/pause.ts'
 import {
   answersList,
   begunList,
@@ -14,7 +15,7 @@ import {
   stepKey,
   stuckList
 } from '../keys/action-keys.ts'
-import { pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
