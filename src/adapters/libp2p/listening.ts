@@ -44,15 +44,18 @@ async function listenAgain(
   address: string,
   earlier: readonly string[]
 ): Promise<void> {
-  const [, host, webSocket = ''] = /^(.+\/tcp\/)0(\/ws)?$/.exec(address) ?? []
+  const [, host, transport = ''] =
+    /^(.+\/(?:tcp|udp)\/)0(\/ws|\/webrtc-direct)?$/.exec(address) ?? []
   const ports = earlier.flatMap(known => {
-    const [, port, isWebSocket = ''] =
-      /^\/ip[46]\/[^/]+\/tcp\/(\d+)(\/ws)?(?:\/p2p\/[^/]+)?$/.exec(known) ?? []
-    return port !== undefined && isWebSocket === webSocket ? [port] : []
+    const [, port, knownTransport = ''] =
+      /^\/ip[46]\/[^/]+\/(?:tcp|udp)\/(\d+)(\/ws|\/webrtc-direct)?(?:\/certhash\/[^/]+)?(?:\/p2p\/[^/]+)?$/.exec(
+        known
+      ) ?? []
+    return port !== undefined && knownTransport === transport ? [port] : []
   })
   if (host === undefined || ports[0] === undefined)
     throw new StoreError('ERR_LISTEN', 'no port is known that this address had before')
-  await manager.listen([multiaddr(`${host}${ports[0]}${webSocket}`)])
+  await manager.listen([multiaddr(`${host}${ports[0]}${transport}`)])
 }
 
 /** A plain explanation for common listen errors; otherwise the first line of the error. */

@@ -9,7 +9,7 @@ import type { Connection, IdentifyResult, Libp2p, TopologyFilter } from '@libp2p
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
-import { parseAddress } from './addresses.ts'
+import { isLocal, parseAddress } from './addresses.ts'
 import { gossipService, gossipTopic, joinGossip } from './gossip.ts'
 import { listenOnAll } from './listening.ts'
 import { announcedAddresses, ownAddresses } from './own-addresses.ts'
@@ -101,7 +101,10 @@ class MemberMesh implements Mesh {
   }
 
   addresses(libp2p: Libp2p): readonly string[] {
-    return ownAddresses(this.#needs.peerId, libp2p.getMultiaddrs().map(String))
+    const all = libp2p.getMultiaddrs().map(String)
+    // A tablet would dial a box's loopback address on itself, and ask its user for the permission.
+    const outer = this.#needs.lan === undefined ? [] : all.filter(address => !isLocal(address))
+    return ownAddresses(this.#needs.peerId, outer.length > 0 ? outer : all)
   }
 
   meet(connection: Connection): void {

@@ -25,6 +25,7 @@ import type {
   Admission,
   ConnectionInfo,
   IceServer,
+  LanCluster,
   Obstacle,
   Lane as LaneName,
   Network,
@@ -46,7 +47,7 @@ import { trustMuxer } from './patches/muxer.ts'
 import { reachOf, type Reach } from './reach.ts'
 import { Session, type SessionEvents } from './sessions/session.ts'
 import { SessionTable } from './sessions/session-table.ts'
-import type { Mesh, Rendezvous, TransportSet } from './transport-set.ts'
+import type { LanDiscovery, Mesh, Rendezvous, TransportSet } from './transport-set.ts'
 
 export interface Libp2pNetworkOptions {
   /** 32 secret bytes that the peer's key pair is derived from. */
@@ -77,6 +78,8 @@ export interface Libp2pNetworkOptions {
   readonly join: readonly string[]
   /** URLs of relays that are no members. @default none */
   readonly relays?: readonly string[]
+  /** The cluster whose peers are looked for by mDNS. @default none */
+  readonly lan?: LanCluster | undefined
   /** The keys from which the topics at those relays are derived. @default none */
   readonly clusterKeys?: readonly Identity[]
   /**
@@ -140,6 +143,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   readonly #distant: DistantPeers
   #host: Host | undefined
   #mesh: Mesh | undefined
+  #lan: LanDiscovery | undefined
   #handlers: NetworkHandlers | undefined
   #stopping: Promise<void> | undefined
   #isCut = false
@@ -209,6 +213,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         throw new StoreError('ERR_CLOSED', 'The network was stopped while it started.')
       await this.#attach(host)
       await this.#mesh?.listen(host.manager, this.#options.earlier ?? [])
+      this.#lan = await this.#loadLan(host)
     } catch (error) {
       await this.stop()
       await host.libp2p.stop()
@@ -313,6 +318,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#isCut = isCut
     if (!isCut) return this.#host === undefined ? undefined : this.#startDialling()
     this.#supervisor.stop()
+    this.#lan?.stop()
     this.#endAll('The network was cut.')
     this.#rendezvous?.stop()
   }
@@ -329,10 +335,27 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     if (this.#stopping !== undefined) return
     this.#supervisor.start()
     this.#rendezvous?.start()
+    this.#lan?.start()
   }
 
-  #announced(peer: PeerId, addresses: readonly string[], isNewcomer: boolean): void {
+  async #loadLan({ manager }: Host): Promise<LanDiscovery | undefined> {
+    const { lan, transports } = this.#options
+    if (lan === undefined) return undefined
+    return transports.loadLanDiscovery?.({
+      ...this.#options,
+      lan,
+      listening: () => manager.getAddrs().map(own => own.encapsulate(`/p2p/${this.peerId}`)),
+      changed: peer => {
+        // Withdrawing the former addresses ends their backoff, and a dial that waits for them.
+        this.#supervisor.announce(peer, [], false)
+        this.#announced(peer, this.#rendezvous?.addressesOf(peer) ?? [], false)
+      }
+    })
+  }
+
+  #announced(peer: PeerId, atRelays: readonly string[], isNewcomer: boolean): void {
     if (this.#reach(peer) === 'not') this.#dialler.obstacles.set(peer, undefined)
+    const addresses = [...(this.#lan?.addressesOf(peer) ?? []), ...atRelays]
     this.#supervisor.announce(peer, addresses, isNewcomer)
   }
 
@@ -380,6 +403,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#dialler.entrances.stop()
     this.#dialler.obstacles.stop()
     this.#mesh?.stop()
+    this.#lan?.stop()
     this.#cancelReview()
     this.#cancelResume()
     await Promise.all([...this.#sessions.values()].map(session => session.close()))

@@ -12,7 +12,7 @@ import type { EarlyDial } from './early-dial.ts'
 import type { Identity } from '../../dynamo/ports/identity.ts'
 import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { Metrics } from '../../dynamo/ports/metrics.ts'
-import type { IceServer, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
+import type { IceServer, LanCluster, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
 import type { Stranger, Strangers } from './admission/strangers.ts'
 import type { NoiseSettings } from './patches/encrypter.ts'
@@ -93,6 +93,10 @@ export interface TransportSet {
    * this network.
    */
   barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
+  /** What this platform has to do with a failed dial. It never rejects. @default nothing */
+  diagnose?(address: ParsedAddress, error: unknown): Promise<Obstacle | undefined>
+  /** Only where the platform has multicast. */
+  loadLanDiscovery?(needs: LanNeeds): Promise<LanDiscovery>
   /**
    * Calls back when this device may be online again after it was not; returns a function that ends
    * that.
@@ -114,15 +118,36 @@ export interface TransportSet {
 /** The part of libp2p's transport manager that is used, which a host only gives to its services. */
 export interface TransportManager {
   listen(addresses: Multiaddr[]): Promise<void>
+  getAddrs(): readonly Multiaddr[]
   getTransports(): readonly Transport[]
   listenTransportForMultiaddr(address: Multiaddr): unknown
 }
 
+export interface LanNeeds {
+  readonly lan: LanCluster
+  readonly peerId: PeerId
+  readonly clock: Clock
+  readonly logger?: Logger
+  /** What this peer listens on, each with its peer id. */
+  readonly listening: () => readonly Multiaddr[]
+  /** A peer has appeared on the LAN, has moved, or has fallen silent. */
+  readonly changed: (peer: PeerId) => void
+}
+
+/** Finds peers by mDNS: see `lan/discovery.nodejs.ts`. */
+export interface LanDiscovery {
+  /** Queries at once, and then periodically. */
+  start(): void
+  stop(): void
+  addressesOf(peer: PeerId): readonly string[]
+}
+
 export interface MeshNeeds {
+  readonly lan?: LanCluster | undefined
   readonly seed: Uint8Array
   readonly relays?: readonly string[]
   readonly clusterKeys?: readonly Identity[]
-  readonly transports: Pick<TransportSet, 'barrier'>
+  readonly transports: Pick<TransportSet, 'barrier' | 'diagnose'>
   readonly peerId: PeerId
   readonly cluster: string
   readonly listen: readonly string[]

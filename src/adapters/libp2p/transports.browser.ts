@@ -5,8 +5,9 @@
 import { connectionsMaxBrowser } from '../../dynamo/core/limits.ts'
 import type { Obstacle } from '../../dynamo/ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
-import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from './addresses.ts'
+import { isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import type { EarlyDial } from './early-dial.ts'
+import { diagnose, isMixedContent, notHttps } from './lan/local-network-access.ts'
 import type * as MemberTransports from './member-transports.browser.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'
@@ -21,6 +22,7 @@ export function browserTransports(
     connectionsMax: connectionsMaxBrowser,
     early,
     barrier,
+    diagnose,
     onResume,
     onOffline,
     isOffline: () => !navigator.onLine,
@@ -47,7 +49,7 @@ export function browserTransports(
 }
 
 /**
- * A page cannot open TCP connections, nor plain WebSockets from https (except to this machine).
+ * A page cannot open TCP connections, nor plain WebSockets from https to a public address.
  * Addresses of private ranges come from other peers and could make a page probe its user's network:
  * they are dialled only in a cluster that lives there.
  */
@@ -57,14 +59,11 @@ function barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
       reason: 'not-dialable',
       message: 'A page cannot dial TCP: the peer needs a WebSocket address.'
     }
-  const isPlain = /\/ws(\/|$)/.test(address.text) && !/\/tls\/|\/wss/.test(address.text)
-  if (isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address))
-    return {
-      reason: 'not-https',
-      message:
-        'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
-    }
-  if (isLocal || !isPrivateAddress(address)) return undefined
+  if (address.transport === 'webrtc-direct' && typeof RTCPeerConnection === 'undefined')
+    return { reason: 'not-dialable', message: 'This browser has no WebRTC.' }
+  if (isLocal && isPrivateAddress(address)) return undefined
+  if (isMixedContent(address)) return notHttps
+  if (!isPrivateAddress(address)) return undefined
   return {
     reason: 'not-dialable',
     message:

@@ -36,6 +36,8 @@ export const nodejsTransports: TransportSet = {
   }),
   usesTurn,
   loadMesh: async needs => createMesh(needs),
+  loadLanDiscovery: async needs =>
+    new (await import('./lan/discovery.nodejs.ts')).MdnsDiscovery(needs),
   load: loadTransports
 }
 

@@ -43,6 +43,7 @@ export function isOverNetwork(invocation: Invocation, terminal: Terminal): boole
 export function isJoining(invocation: Invocation, terminal: Terminal): boolean {
   return (
     ['join', 'relay'].some(flag => invocation.list(flag).length > 0) ||
+    invocation.switch('lan') ||
     hasInvite(invocation, terminal)
   )
 }

@@ -17,7 +17,13 @@ import { controlServer } from '../../platforms/nodejs/control/server.ts'
 import type { BackedUpPeer } from '../../platforms/nodejs/backup/server-backup.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
-import { checkPort, defaultPorts, hostAddress, listenAddresses } from '../start/listen.ts'
+import {
+  checkPort,
+  defaultPorts,
+  hostAddress,
+  listenAddresses,
+  webRtcAddress
+} from '../start/listen.ts'
 import { clusterFlags, commonFlags, dataFolderDefault } from '../shell/invocation/shared-flags.ts'
 import { checkMetricsPort, operate } from '../start/operate.ts'
 import {
@@ -58,7 +64,11 @@ const configFlags: Flags = {
   backup: {
     kind: 'text',
     value: 'PLACE',
-    help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join, --relay or an invite restores itself from it. Default: DYNAMESH_BACKUP.'
+    help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join, --relay, --lan or an invite restores itself from it. Default: DYNAMESH_BACKUP.'
+  },
+  lan: {
+    kind: 'switch',
+    help: 'Find the other peers on the local network by mDNS, and let https pages connect without a certificate. It listens on 0.0.0.0, and for WebRTC on the UDP port of --port.'
   },
   port: { ...portFlag, help: `TCP port; 0 for any free one. Default: ${defaultPorts.tcp}.` },
   'ws-port': {
@@ -143,7 +153,7 @@ export const startCommand: Command = {
   description: [
     'Runs until Ctrl-C or SIGTERM, then stops cleanly with exit code 0; the data and the place in the ring stay. It starts also when no address of --join answers, and keeps trying.',
     'Without a secret the cluster stays on this machine: it listens on 127.0.0.1. With --secret-file, --host 0.0.0.0 lets other machines in that know the secret.',
-    'With an invite link it is an always-on copy for that group. It is reached through the relays, and listens only if --host, --port, --ws-port or --announce is given.'
+    'With an invite link it is an always-on copy for that group. It is reached through the relays, and listens only if --lan, --host, --port, --ws-port or --announce is given.'
   ],
   arguments: [],
   flags: {
@@ -173,6 +183,10 @@ export const startCommand: Command = {
     [
       'dynamesh start --cluster shop --http-port 4304 --http-token-file http.token',
       'one that curl and Python can use'
+    ],
+    [
+      'dynamesh start --cluster shop --secret-file shop.secret --lan',
+      'one that finds the others on its LAN'
     ],
     ['dynamesh start --invite-file friends.link', 'an always-on copy for a group of browsers'],
     [
@@ -298,7 +312,7 @@ async function serve(
   const stop = (): Promise<void> => openHttp?.close(stopPeer) ?? stopPeer()
   try {
     openHttp = await http?.open(peer)
-    await reportReady(peer, data, terminal, isJson)
+    await reportReady(peer, data, terminal, isJson, invocation.switch('lan'))
     if (isJoining(invocation, terminal) && tellsNews(invocation))
       reportJoined(peer, terminal, over.signal)
     await Promise.race([untilInterrupted(terminal), left, untilBroken(peer)])
@@ -345,6 +359,7 @@ async function peerOptions(
     storage: data,
     listen: await listen(invocation, terminal),
     join: invocation.list('join'),
+    lan: invocation.switch('lan'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
@@ -355,17 +370,19 @@ async function peerOptions(
 }
 
 async function listen(invocation: Invocation, terminal: Terminal): Promise<readonly string[]> {
+  const isOnLan = invocation.switch('lan')
   // A group reaches this peer through its relays, so the copies of two groups compete for no port.
   const wantsPort = ['host', 'port', 'ws-port', 'announce'].some(flag => invocation.has(flag))
-  if (hasInvite(invocation, terminal) && !wantsPort) return []
-  const host = hostAddress(invocation.text('host') ?? '127.0.0.1')
+  if (hasInvite(invocation, terminal) && !wantsPort && !isOnLan) return []
+  const host = hostAddress(invocation.text('host') ?? (isOnLan ? '0.0.0.0' : '127.0.0.1'))
   const port = invocation.number('port') ?? defaultPorts.tcp
   const webSocketPort = invocation.number('ws-port') ?? defaultPorts.webSocket
   if (port !== 0 && port === webSocketPort)
     throw usageError(`--port and --ws-port are both ${port}; each needs a port of its own.`)
   await checkPort(host, port, '--port')
   await checkPort(host, webSocketPort, '--ws-port')
-  return listenAddresses(host, port, webSocketPort)
+  const sockets = listenAddresses(host, port, webSocketPort)
+  return isOnLan ? [...sockets, webRtcAddress(host, port)] : sockets
 }
 
 function numbers<Name extends 'r' | 'w' | 'weight'>(

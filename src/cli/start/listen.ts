@@ -29,8 +29,17 @@ export function listenAddresses(
   port: number,
   webSocketPort: number
 ): readonly string[] {
-  const base = `/${isIP(host) === 6 ? 'ip6' : 'ip4'}/${host}/tcp`
+  const base = `${ipAddress(host)}/tcp`
   return [`${base}/${port}`, `${base}/${webSocketPort}/ws`]
+}
+
+/** The multiaddr for WebRTC-direct, by which a page connects without a certificate authority. */
+export function webRtcAddress(host: string, port: number): string {
+  return `${ipAddress(host)}/udp/${port}/webrtc-direct`
+}
+
+function ipAddress(host: string): string {
+  return `/${isIP(host) === 6 ? 'ip6' : 'ip4'}/${host}`
 }
 
 /**

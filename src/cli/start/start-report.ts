@@ -19,12 +19,13 @@ export async function reportReady(
   peer: Peer,
   data: string,
   terminal: Terminal,
-  isJson: boolean
+  isJson: boolean,
+  isOnLan = false
 ): Promise<void> {
   const { addresses } = peer.status()
   const text = isJson
     ? readyJson(peer, addresses, data)
-    : readyText(peer, addresses, data, terminal)
+    : readyText(peer, addresses, data, terminal, isOnLan)
   await terminal.print(text).catch(() => {})
   terminal.tellParent({ type: 'ready', peerId: peer.peerId, addresses, data })
 }
@@ -167,17 +168,20 @@ function readyText(
   peer: Peer,
   addresses: readonly string[],
   data: string,
-  terminal: Terminal
+  terminal: Terminal,
+  isOnLan: boolean
 ): string {
   const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
   const folder = typedPath(terminal.folder, data)
   const where =
     folder === typedPath(terminal.folder, dataFolderDefault) ? '' : ` --data ${shellQuoted(folder)}`
+  const forPages = addresses.filter(address => /\/(wss?|webrtc-direct)\//.test(address))
   return `${pairs([
     ['peer', peer.peerId],
     ['cluster', peer.cluster],
     ['data', folder],
     ['join by', ...(addresses.length === 0 ? ['-'] : addresses)],
+    ...(isOnLan ? [['in a page', `join: ${JSON.stringify(forPages)}`] as const] : []),
     ['try', `${call} put hello --value world${where}`, `${call} get hello${where}`]
   ])}\nCtrl-C stops it.`
 }

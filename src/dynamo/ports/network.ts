@@ -9,6 +9,7 @@
  */
 import type { Writer } from '../core/bytes/codec.ts'
 import type { PeerId } from '../core/identifiers.ts'
+import type { Identity } from './identity.ts'
 
 /** Classes of traffic, each on a stream of its own: bulk transfer never delays requests. */
 export type Lane = 'request' | 'bulk'
@@ -55,6 +56,14 @@ export interface Obstacle {
     | 'turn'
   /** The same in plain sentences. */
   readonly message: string
+}
+
+/** What tells the peers of one cluster from all others on a LAN. */
+export interface LanCluster {
+  readonly cluster: string
+  /** The keys that follow from the secrets. */
+  readonly clusterKeys: readonly Identity[]
+  readonly authorities: readonly PeerId[]
 }
 
 /** The connection to one relay of the option `relays`. */

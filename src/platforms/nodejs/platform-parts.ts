@@ -41,6 +41,10 @@ export function platformWith(
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
     network: settings => libp2pNetwork({ ...settings, ...network, clock, random }),
+    searchLan: async (lan, peerId) => {
+      const { searchLan } = await import('../../adapters/libp2p/lan/discovery.nodejs.ts')
+      return searchLan({ lan, peerId, clock })
+    },
     loadMemberCode: async () => memberCode,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),

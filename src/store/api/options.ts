@@ -45,6 +45,12 @@ export interface PeerOptions {
    */
   readonly relays?: string | readonly string[] | undefined
   /**
+   * Under Node.js, finds the cluster's other peers on the local network by mDNS, so that none needs
+   * `join` or a fixed address. A secret must come from `createSecret`.
+   * @default false
+   */
+  readonly lan?: boolean | undefined
+  /**
    * A folder under Node.js, the name of a database in a browser, `'memory'`, or a {@link Storage}
    * of your own.
    */

@@ -64,7 +64,7 @@ interface Target {
   readonly key: string
   peer: PeerId | undefined
   addresses: readonly string[]
-  /** Its addresses at the relays that are no members, while it is there. */
+  /** Its addresses on the LAN and at the relays that are no members, while it is there. */
   announced: readonly string[]
   isJoin: boolean
   isWanted: boolean
@@ -145,8 +145,8 @@ export class ConnectionSupervisor {
   }
 
   /**
-   * Sets the addresses at which relays have announced a peer. It is dialled whether or not it is
-   * wanted: it may belong to a ring that was founded apart from this one.
+   * Sets the addresses at which relays or mDNS have announced a peer. It is dialled whether or not
+   * it is wanted: it may belong to a ring that was founded apart from this one.
    */
   announce(peer: PeerId, addresses: readonly string[], isNewcomer: boolean): void {
     const target = this.#target(peer, peer)

@@ -24,7 +24,6 @@ import {
   listedObstacle,
   Obstacles,
   refusal,
-  unreadList,
   type ObstaclesOptions
 } from './obstacles.ts'
 import { fetchPeerList, webSocketAddress, type PeerList } from '../peer-list.ts'
@@ -159,8 +158,11 @@ export class Dialler {
         return await this.#dialOne(attempt, isBetter(present, 'not'), signal)
       } catch (error) {
         reason = this.#failed(attempt.address, error)
-        if (!signal.aborted) this.entrances.failed(attempt.address, error)
-        if (!signal.aborted) this.#explain(peer, addresses, reason)
+        const diagnosis = await this.obstacles.diagnose(attempt.address, error)
+        if (!signal.aborted) {
+          this.entrances.failed(attempt.address, diagnosis?.message ?? error)
+          this.#explain(peer, [...addresses, ...outer], reason)
+        }
         if (error instanceof NoAnswerError && !isWebRtc(attempt)) late.push(attempt.address)
         if (
           peer !== undefined &&
@@ -219,13 +221,13 @@ export class Dialler {
       return peer
     } catch (error) {
       if (signal.aborted) throw error
-      if (!isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
-      this.obstacles.set(
-        url,
+      const obstacle =
         list === undefined
-          ? (barrier ?? unreadList(error))
+          ? (barrier ?? (await this.obstacles.ofUnreadList(server, error)))
           : listedObstacle(list, this.#obstacle(list.addresses, error))
-      )
+      if (!isLasting(error))
+        this.entrances.failed({ text: url, peer: undefined }, list ? error : obstacle.message)
+      this.obstacles.set(url, obstacle)
       throw error
     }
   }
@@ -280,10 +282,13 @@ export class Dialler {
 
   #obstacle(addresses: readonly string[], error: unknown): Obstacle {
     if (error instanceof Error && isLasting(error)) return refusal(error.message)
-    return dialObstacle(addresses, address =>
-      address.relay !== undefined && this.#context.isConnected(address.relay)
-        ? undefined
-        : this.#barrier(address)
+    return dialObstacle(
+      addresses,
+      address =>
+        address.relay !== undefined && this.#context.isConnected(address.relay)
+          ? undefined
+          : this.#barrier(address),
+      address => this.obstacles.diagnosisOf(address)
     )
   }
 

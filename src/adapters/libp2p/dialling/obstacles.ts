@@ -14,25 +14,42 @@ import type { TransportSet } from '../transport-set.ts'
 /** How long the result of probing this device's network is used. */
 const probeLastsMs = 60_000
 
+const noAnswer: Obstacle = {
+  reason: 'no-answer',
+  message: 'It does not answer: it is not running, or a firewall is in the way.'
+}
+
 /** Why none of a peer's addresses led to a connection. */
 export function dialObstacle(
   addresses: readonly string[],
-  barrier: (address: ParsedAddress) => Obstacle | undefined
+  barrier: (address: ParsedAddress) => Obstacle | undefined,
+  diagnosisOf?: (address: ParsedAddress) => Obstacle | undefined
 ): Obstacle {
   const parsed = addresses.flatMap(text => parseAddress(text) ?? [])
   const barriers = parsed.map(address => unsupported(address) ?? barrier(address))
   const barred = barriers.find(each => each?.reason === 'not-https') ?? barriers.at(-1)
   if (barred !== undefined && !barriers.includes(undefined)) return barred
+  const diagnoses = parsed.filter((_, index) => !barriers[index]).map(each => diagnosisOf?.(each))
+  const diagnosed = combined(diagnoses)
+  if (diagnosed !== undefined) return diagnosed
   return parsed.every(({ relay }) => relay !== undefined)
     ? {
         reason: 'no-relay',
         message:
           'No relay leads to it: it was closed or is offline, or its servers cannot be reached.'
       }
-    : {
-        reason: 'no-answer',
-        message: 'It does not answer: it is not running, or a firewall is in the way.'
-      }
+    : noAnswer
+}
+
+/** A browser that blocks one transport is not the reason while another gets no answer. */
+function combined(diagnoses: readonly (Obstacle | undefined)[]): Obstacle | undefined {
+  const known = diagnoses.filter(each => each !== undefined)
+  const [first] = known
+  if (first === undefined) return undefined
+  const message = [...new Set(known.map(each => each.message))].join(' ')
+  return known.length === diagnoses.length || first.reason === 'no-answer'
+    ? { reason: first.reason, message }
+    : { ...noAnswer, message: `${noAnswer.message} Another way to it is blocked. ${message}` }
 }
 
 function unsupported(address: ParsedAddress): Obstacle | undefined {
@@ -83,6 +100,8 @@ export interface ObstaclesOptions {
 export class Obstacles {
   readonly #options: ObstaclesOptions
   readonly #known = new RecentMap<string, Obstacle>(membersMax)
+  /** By address: what the platform had to do with its last failed dial. */
+  readonly #diagnoses = new RecentMap<string, Obstacle | undefined>(membersMax)
   readonly #stopped = new AbortController()
   #probe: { readonly atMs: number; readonly result: Promise<Obstacle> } | undefined
 
@@ -97,6 +116,23 @@ export class Obstacles {
   set(target: string, obstacle: Obstacle | undefined): void {
     if (obstacle === undefined) this.#known.take(target)
     else this.#known.set(target, obstacle)
+  }
+
+  /** Asks the platform about a failed dial, and remembers its answer. */
+  async diagnose(address: ParsedAddress, error: unknown): Promise<Obstacle | undefined> {
+    const diagnosis = await this.#options.transports.diagnose?.(address, error)
+    this.#diagnoses.set(address.text, diagnosis)
+    return diagnosis
+  }
+
+  diagnosisOf(address: ParsedAddress): Obstacle | undefined {
+    return this.#diagnoses.get(address.text)
+  }
+
+  /** Only a request without any response has a `cause`, and may have been blocked by the browser. */
+  async ofUnreadList(server: ParsedAddress | undefined, error: unknown): Promise<Obstacle> {
+    const isUnanswered = server !== undefined && error instanceof Error && error.cause !== undefined
+    return (isUnanswered ? await this.diagnose(server, error) : undefined) ?? unreadList(error)
   }
 
   /** A better connection to the peer is in use now. */

@@ -12,7 +12,10 @@ interface Components {
 
 export function lessBookkeeping(): NonNullable<Transports['settings']> {
   // libp2p logs only where DEBUG asks for it, but makes two dozen loggers for each connection.
-  return { services: { flatConnections, unnotedLanes }, ...(!process.env['DEBUG'] && { logger }) }
+  return {
+    services: { flatConnections, unnotedLanes },
+    ...(!process.env['DEBUG'] && { logger: silentLogger })
+  }
 }
 
 const silent: Logger = Object.assign(() => {}, {
@@ -21,7 +24,7 @@ const silent: Logger = Object.assign(() => {}, {
   trace: () => {},
   newScope: () => silent
 })
-const logger: ComponentLogger = { forComponent: () => silent }
+export const silentLogger: ComponentLogger = { forComponent: () => silent }
 
 /** libp2p lists all connections whenever one opens, and copies that list once for each peer in it. */
 function flatConnections({ connectionManager: manager }: Components): object {

@@ -2,6 +2,12 @@
 import type { Part } from './private-parts.ts'
 
 export const requiredMemberParts = {
+  mdnsService: {
+    package: '@libp2p/mdns',
+    file: 'dist/src/mdns.js',
+    members: ['_onMdnsQuery', '_onMdnsResponse'],
+    purpose: 'to find peers on a LAN that has no default route'
+  },
   gossip: {
     package: '@libp2p/gossipsub',
     file: 'dist/src/gossipsub.js',

@@ -29,7 +29,7 @@ export const requiredParts = {
   transportManager: {
     package: 'libp2p',
     file: 'dist/src/transport-manager.js',
-    members: ['listen', 'getTransports', 'listenTransportForMultiaddr'],
+    members: ['listen', 'getAddrs', 'getTransports', 'listenTransportForMultiaddr'],
     purpose: 'to listen on one address at a time'
   },
   muxer: {

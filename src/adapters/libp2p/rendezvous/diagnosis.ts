@@ -13,7 +13,8 @@ const upgradeAdvice =
 export async function diagnose(
   relay: string,
   clock: Clock,
-  stopped: AbortSignal
+  stopped: AbortSignal,
+  diagnoseDial: (error: unknown) => Promise<Obstacle | undefined>
 ): Promise<Obstacle> {
   const url = new URL('health', relay)
   const late = new AbortController()
@@ -23,7 +24,7 @@ export async function diagnose(
     const response = await fetch(url, { cache: 'no-store', redirect: 'manual', signal })
     return obstacleOf(relay, response.status, await boundedText(response))
   } catch (error) {
-    return unreadList(unanswered(new URL(relay), error))
+    return (await diagnoseDial(error)) ?? unreadList(unanswered(new URL(relay), error))
   } finally {
     cancelTimeout()
   }

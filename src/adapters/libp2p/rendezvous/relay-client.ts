@@ -15,6 +15,8 @@ export interface RelayClientOptions extends RelaySocketOptions {
   fraction(): number
   /** Why this platform may not open a WebSocket to an address. */
   barrier(address: string): Obstacle | undefined
+  /** What this platform has to do with a request to that address that has failed. */
+  diagnoseDial(address: string, error: unknown): Promise<Obstacle | undefined>
 }
 
 /** A connection that has lasted this long resets the backoff. */
@@ -93,7 +95,10 @@ export class RelayClient {
   async #stayConnected(stopped: AbortSignal): Promise<void> {
     while (!stopped.aborted) {
       const obstacle =
-        (await this.#connect()) ?? (await diagnose(this.#url, this.#options.clock, stopped))
+        (await this.#connect()) ??
+        (await diagnose(this.#url, this.#options.clock, stopped, error =>
+          this.#options.diagnoseDial(this.#address, error)
+        ))
       if (!stopped.aborted) await this.#backOff(obstacle)
     }
   }

@@ -115,6 +115,10 @@ export class RelayRendezvous implements Rendezvous {
         const address = parseAddress(text)
         return address && needs.transports.barrier(address, true)
       },
+      diagnoseDial: async (text, error) => {
+        const address = parseAddress(text)
+        return address && needs.transports.diagnose?.(address, error)
+      },
       describeCircuit: peer => ({
         remoteAddr: multiaddr(client.circuitAddress(peer)),
         log: this.#host.logger.forComponent('dynamesh:circuit')

@@ -157,7 +157,9 @@ export function checkTicket(
         : 'the ticket of the peer is not of this cluster: another secret, or another cluster name'
     )
   if (hasExpired(terms, nowMs)) throw refused('the ticket of the peer has expired')
-  if (nowMs > 0 && terms.issuedMs > nowMs + clockSkewMsMax)
+  // A clock that is behind cannot tell whether a ticket has expired. A ticket without an end needs
+  // no clock, so servers that boot in 1970 still admit each other.
+  if (nowMs > 0 && terms.expiresMs !== 0 && terms.issuedMs > nowMs + clockSkewMsMax)
     throw refused(
       'the ticket of the peer is dated in the future: ' +
         'the clock of its issuer is ahead, or that of the refusing peer is behind'

@@ -1,5 +1,6 @@
 /** How each member is reached, and why not, for `peer.status()`. */
 import { shownAddress } from '../../../dynamo/core/text/shown-address.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { isGone } from '../../../dynamo/core/members/member-status.ts'
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
@@ -11,7 +12,19 @@ const noAddress: Obstacle = {
   message: 'It has no address and no relay: it must reach a server first.'
 }
 
-export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Link[] {
+const serverAway: Obstacle = {
+  reason: 'no-answer',
+  message: 'The server does not answer: it is not running, or the link to it is down.'
+}
+
+/** These say only that the member's own addresses are of no use from here. */
+const addressReasons: ReadonlySet<Obstacle['reason']> = new Set(['not-https', 'not-dialable'])
+
+export function links(
+  ringPeer: RingPeer,
+  network: JoiningNetwork,
+  join: readonly string[]
+): readonly Link[] {
   const connections = new Map(
     network.connections().map(connection => [connection.peer, connection])
   )
@@ -20,7 +33,11 @@ export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Lin
     .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
   // A relay that is no member leads to peers that have no address.
   const needsAddress = (network.relays?.().length ?? 0) === 0
-  return others.map(({ peerId: peer, addresses }) => {
+  const [joinFailure] = joinFailures(join, network)
+  const joinObstacle = joinFailure && { reason: joinFailure.reason, message: joinFailure.message }
+  // The way to a server is then an address of `join`, or a gateway, and not its own addresses.
+  const hasOtherWay = joinObstacle !== undefined || (ringPeer.gate.isClient && connections.size > 0)
+  return others.map(({ peerId: peer, addresses, durable }) => {
     const [connection, obstacle] = [connections.get(peer), network.obstacle?.(peer)]
     if (connection !== undefined)
       return {
@@ -28,14 +45,25 @@ export function links(ringPeer: RingPeer, network: JoiningNetwork): readonly Lin
         way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct',
         obstacle
       }
-    if (obstacle === undefined && addresses.length === 0 && needsAddress)
-      return { peer, way: 'none', obstacle: noAddress }
+    const lacksAddress = obstacle === undefined && addresses.length === 0 && needsAddress
+    const isBarred = obstacle !== undefined && addressReasons.has(obstacle.reason)
+    if (durable && (lacksAddress || (isBarred && hasOtherWay)))
+      return undialledServer(ringPeer, peer, joinObstacle)
+    if (lacksAddress) return { peer, way: 'none', obstacle: noAddress }
     return {
       peer,
       way: obstacle === undefined && ringPeer.neighbourhood.isDistant(peer) ? 'on-demand' : 'none',
       obstacle
     }
   })
+}
+
+/** The link to a server that this peer cannot dial by the server's own addresses. */
+function undialledServer(ringPeer: RingPeer, peer: PeerId, ofJoin: Obstacle | undefined): Link {
+  const isForwarded = ofJoin === undefined && ringPeer.gate.isClient && ringPeer.isReachable(peer)
+  return isForwarded
+    ? { peer, way: 'on-demand', obstacle: undefined }
+    : { peer, way: 'none', obstacle: ofJoin ?? serverAway }
 }
 
 /** Empty while any peer is connected: `join` has done its job then. */

@@ -57,7 +57,7 @@ export function statusOf(
     ticket: tickets?.info,
     addresses: network.addresses(),
     connections: network.connections(),
-    links: links(ringPeer, network),
+    links: links(ringPeer, network, connectivity.addresses),
     joinFailures: joinFailures(connectivity.addresses, network),
     ...(options.relays.length > 0 && { relays: network.relays?.() ?? [] }),
     storage: storage.status(),

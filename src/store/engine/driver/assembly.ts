@@ -29,6 +29,7 @@ import type { ForwardingParts, ForwardingRole } from './forwarding/parts.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf, meetsAtRelays } from './connectivity.ts'
+import { lanClusterOf } from './lan.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
 interface PeerCode {
@@ -169,6 +170,7 @@ export function createNetwork(
     join,
     relays: options.relays,
     clusterKeys,
+    lan: lanClusterOf(options, clusterKeys),
     proxies: options.proxies,
     iceServers: freshIceServers(options.iceServers, platform.clock, options.logger),
     logger: options.logger,

@@ -49,6 +49,7 @@ export interface CheckedPeerOptions {
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
   readonly relays: readonly string[]
+  readonly lan: boolean
   readonly storage: string | Storage
   readonly partitions: number
   readonly replicas: number
@@ -86,6 +87,7 @@ const PEER_OPTIONS = [
   'open',
   'join',
   'relays',
+  'lan',
   'storage',
   'tabs',
   'partitions',
@@ -150,6 +152,7 @@ export function checkPeerOptions(
     isLocalOnly,
     join: joinOption(reader, 'join'),
     relays: relaysOption(reader, secrets),
+    lan: reader.boolean('lan', false),
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
     replicas,

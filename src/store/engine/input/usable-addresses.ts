@@ -5,6 +5,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { shownAddress } from '../../../dynamo/core/text/shown-address.ts'
 import type { CheckedPeerOptions } from './options.ts'
+import { isGeneratedSecret } from './secret.ts'
 
 /** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
 export function sortAddresses(
@@ -52,9 +53,10 @@ export interface SortedAddresses {
 
 /** Returns the check of the addresses among the options of a peer. */
 export function addressCheck(
-  platform: Pick<Platform, 'isLocal' | 'checkAddress'>
+  platform: Pick<Platform, 'isLocal' | 'checkAddress' | 'searchLan'>
 ): (reader: OptionReader, checked: CheckedPeerOptions) => void {
   return (reader, checked) => {
+    if (checked.lan) checkLan(platform, reader, checked)
     if (checked.isLocalOnly) {
       const outside = [...checked.listen, ...checked.announce, ...checked.join].find(
         address => !platform.isLocal(address)
@@ -76,6 +78,21 @@ export function addressCheck(
         `announce has addresses that nobody can reach: ${announced.problems.join('; ')}`
       )
   }
+}
+
+function checkLan(
+  { searchLan }: Pick<Platform, 'searchLan'>,
+  reader: OptionReader,
+  { isLocalOnly, secrets }: CheckedPeerOptions
+): void {
+  if (searchLan === undefined)
+    reader.problem('ERR_OPTIONS', 'lan needs Node.js: give a page the addresses of a box in join')
+  // Everybody on the LAN can test guesses of the secret against the name of the mDNS service.
+  else if (isLocalOnly || !secrets.every(isGeneratedSecret))
+    reader.problem(
+      'ERR_SECRET_REQUIRED',
+      'lan needs a secret that createSecret() or "dynamesh secret" has made'
+    )
 }
 
 function beyond(address: string): string {

@@ -8,7 +8,13 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Identity, Verifier } from '../../../dynamo/ports/identity.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'
-import type { IceServer, Network, Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
+import type {
+  IceServer,
+  LanCluster,
+  Network,
+  Obstacle,
+  RelayStatus
+} from '../../../dynamo/ports/network.ts'
 import type { Random } from '../../../dynamo/ports/random.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { Effect } from '../../../dynamo/protocol/machine/effect.ts'
@@ -47,6 +53,8 @@ export interface NetworkSettings {
   readonly relays: readonly string[]
   /** The keys that follow from the secrets, the new one first. They name the topics at a relay. */
   readonly clusterKeys: readonly Identity[]
+  /** Only with the option `lan`. */
+  readonly lan?: LanCluster | undefined
   readonly proxies: readonly string[]
   /** Asked for each WebRTC connection. It never rejects. */
   readonly iceServers: () => Promise<readonly IceServer[]>
@@ -128,6 +136,8 @@ export interface Platform {
    * unsubscribes.
    */
   onGoodbye(goodbye: () => void): () => void
+  /** The addresses of the other peers that answer on the LAN now. Only Node.js has multicast. */
+  readonly searchLan?: (lan: LanCluster, self: PeerId) => Promise<readonly string[]>
   /** How many bytes the platform offers to a storage with a name. It never rejects. */
   readonly offeredBytes?: () => Promise<number | undefined>
   /** Makes the part that serves operators. A page does without it. */

@@ -15,6 +15,7 @@ import { counters } from '../../engine/runtime/counters.ts'
 import { Driver } from '../../engine/driver/driver.ts'
 import { clientRole } from '../../engine/driver/forwarding/client-role.ts'
 import { Connectivity, meetsAtRelays } from '../../engine/driver/connectivity.ts'
+import { withLanPeers } from '../../engine/driver/lan.ts'
 import { notAdmitted } from '../../engine/driver/refusals.ts'
 import { noSeal, type HelloSeal } from '../../engine/driver/plain-hello.ts'
 import { handlers } from '../../engine/driver/network-handlers.ts'
@@ -155,7 +156,8 @@ async function startLifecycle(
   }
   await started.indexed
   // A returning device can serve its local copies at once.
-  const isNewcomer = !started.hasMetOthers && checked.join.length > 0 && tickets?.isAwaited !== true
+  const isNewcomer =
+    !started.hasMetOthers && started.run.options.join.length > 0 && tickets?.isAwaited !== true
   await firstContact(started, isNewcomer)
   // The storage may have been lost and reopened meanwhile.
   const { refusal } = started.run.connectivity
@@ -263,9 +265,10 @@ async function startOn(
     : undefined
   if (tickets !== undefined) await tickets.load(lasting.isTakeover)
   const isClient = tickets?.isClient === true
+  const located = given.lan ? await withLanPeers(platform, given, state, issuers) : given
   const options = isClient
-    ? { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
-    : given
+    ? { ...located, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+    : located
   const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
   const role =
     memberCode === undefined ? clientCode : { ...memberCode, Role: memberCode.MemberPeer }

@@ -1,0 +1,137 @@
+/**
+ * Finds the peers of a cluster on every private IPv4 network of this machine. An answer is only a
+ * hint where to dial: the hello decides who is let in.
+ */
+import { networkInterfaces } from 'node:os'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
+import { isPrivateText } from '../addresses.ts'
+import type { LanDiscovery, LanNeeds } from '../transport-set.ts'
+import { MdnsLink } from './mdns-link.nodejs.ts'
+import { serviceTags } from './service-tags.nodejs.ts'
+
+const queryEveryMs = 5000
+/** Wi-Fi loses much multicast, so a peer may miss several queries before it is forgotten. */
+const sightingLastsMs = 6 * queryEveryMs
+/** Forged answers must not fill the memory. Gossip tells of the members beyond this number. */
+const sightingsMax = 64
+/** A peer answers at most once a second, so the search has to last longer than that. */
+const search = { queries: 6, everyMs: 250 } as const
+
+/** The last answer of one peer on one interface. */
+interface Sighting {
+  readonly peer: PeerId
+  readonly addresses: readonly string[]
+  readonly atMs: number
+}
+
+export class MdnsDiscovery implements LanDiscovery {
+  readonly #needs: LanNeeds
+  readonly #tags: readonly string[]
+  /** By the CIDR of the interface. */
+  readonly #links = new Map<string, MdnsLink>()
+  readonly #sightings = new Map<string, Sighting>()
+  #lastWarning: string | undefined
+  #cancelQuery: () => void = () => {}
+
+  constructor(needs: LanNeeds) {
+    this.#needs = needs
+    this.#tags = serviceTags(needs.lan)
+  }
+
+  start(): void {
+    this.#cancelQuery()
+    this.#cancelQuery = this.#needs.clock.schedule(queryEveryMs, () => this.start())
+    try {
+      this.#followInterfaces()
+    } catch (error) {
+      this.#warn(String(error))
+    }
+    this.#forgetSilentPeers()
+    for (const link of this.#links.values()) link.query()
+  }
+
+  stop(): void {
+    this.#cancelQuery()
+    for (const cidr of this.#links.keys()) this.#close(cidr)
+  }
+
+  addressesOf(peer: PeerId): readonly string[] {
+    return [...this.#sightings.values()].flatMap(each => (each.peer === peer ? each.addresses : []))
+  }
+
+  /** After a power cut, a box is often up before the router has given it an address. */
+  #followInterfaces(): void {
+    const cidrs = privateInterfaces()
+    if (cidrs.length === 0) this.#warn('This machine has no private IPv4 address.')
+    for (const cidr of this.#links.keys()) if (!cidrs.includes(cidr)) this.#close(cidr)
+    for (const cidr of cidrs) if (!this.#links.has(cidr)) this.#links.set(cidr, this.#open(cidr))
+  }
+
+  #open(cidr: string): MdnsLink {
+    return new MdnsLink({
+      cidr,
+      tags: this.#tags,
+      clock: this.#needs.clock,
+      listening: this.#needs.listening,
+      heard: (peer, addresses) => this.#heard(`${cidr} ${peer}`, peer, addresses),
+      failed: error => {
+        this.#warn(error.message)
+        // The next query opens a new socket.
+        this.#close(cidr)
+      }
+    })
+  }
+
+  #close(cidr: string): void {
+    this.#links.get(cidr)?.close()
+    this.#links.delete(cidr)
+  }
+
+  #heard(key: string, peer: PeerId, addresses: readonly string[]): void {
+    const known = this.#sightings.get(key)
+    if (peer === this.#needs.peerId) return
+    if (known === undefined && this.#sightings.size >= sightingsMax) return
+    this.#sightings.set(key, { peer, addresses, atMs: this.#needs.clock.monotonicMs() })
+    if (known?.addresses.join() !== addresses.join()) this.#needs.changed(peer)
+  }
+
+  #forgetSilentPeers(): void {
+    for (const [key, { peer, atMs }] of this.#sightings) {
+      if (this.#needs.clock.monotonicMs() - atMs < sightingLastsMs) continue
+      this.#sightings.delete(key)
+      this.#needs.changed(peer)
+    }
+  }
+
+  #warn(reason: string): void {
+    if (reason !== this.#lastWarning)
+      this.#needs.logger?.warn('cannot look for peers on the LAN, and keeps trying', { reason })
+    this.#lastWarning = reason
+  }
+}
+
+/** The addresses of the peers that run now. The caller itself stays unannounced. */
+export async function searchLan(
+  needs: Pick<LanNeeds, 'lan' | 'peerId' | 'clock'>
+): Promise<readonly string[]> {
+  const peers = new Set<PeerId>()
+  const discovery = new MdnsDiscovery({
+    ...needs,
+    listening: () => [],
+    changed: peer => void peers.add(peer)
+  })
+  for (let query = 0; query < search.queries && peers.size === 0; query++) {
+    discovery.start()
+    await new Promise<void>(resolve => void needs.clock.schedule(search.everyMs, resolve))
+  }
+  discovery.stop()
+  return [...peers].flatMap(peer => discovery.addressesOf(peer)).slice(0, joinAddressesMax)
+}
+
+function privateInterfaces(): readonly string[] {
+  return Object.values(networkInterfaces())
+    .flatMap(addresses => addresses ?? [])
+    .filter(({ internal, address }) => !internal && isPrivateText(`/ip4/${address}`))
+    .flatMap(({ cidr }) => cidr ?? [])
+}

@@ -1,0 +1,60 @@
+/**
+ * Whether a browser lets a page reach the user's own network. Chromium asks the user (Local Network
+ * Access), and then allows plain WebSockets from https too. Other browsers block those as mixed
+ * content.
+ *
+ * No page can tell in advance what applies to it, so it always dials. This explains a failure.
+ */
+import type { Obstacle } from '../../../dynamo/ports/network.ts'
+import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from '../addresses.ts'
+
+export const notHttps: Obstacle = {
+  reason: 'not-https',
+  message:
+    'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
+}
+
+/** True for a plain WebSocket from an https page to another machine. */
+export function isMixedContent(address: ParsedAddress): boolean {
+  const isPlain = /\/ws(\/|$)/.test(address.text) && !/\/tls\/|\/wss/.test(address.text)
+  return isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address)
+}
+
+/** What the browser has to do with a failed dial, or `undefined` if nothing. */
+export async function diagnose(
+  address: ParsedAddress,
+  error: unknown
+): Promise<Obstacle | undefined> {
+  const name = error instanceof Error ? error.name : ''
+  // The dialler must edit its own SDP offer, which a browser may forbid.
+  if (address.transport === 'webrtc-direct' && name === 'InvalidModificationError')
+    return { reason: 'not-dialable', message: 'This browser does not allow WebRTC-direct.' }
+  if (address.transport !== 'websocket' || address.relayed || !isPrivateAddress(address))
+    return undefined
+  const state = await permissionState(isLoopbackAddress(address) ? 'loopback' : 'local')
+  if (state === 'denied')
+    return {
+      reason: 'not-dialable',
+      message:
+        "This page was denied the permission to reach the local network. Allow that in the browser's settings for this site."
+    }
+  if (!isMixedContent(address)) return undefined
+  if (state === undefined || name === 'SecurityError') return notHttps
+  if (state === 'granted') return undefined
+  return {
+    reason: 'no-answer',
+    message:
+      'It does not answer, or the user has not yet given this page the permission to reach the local network.'
+  }
+}
+
+/** `undefined` in a browser that has no such permission. */
+async function permissionState(range: 'loopback' | 'local'): Promise<PermissionState | undefined> {
+  for (const name of [`${range}-network`, 'local-network-access'])
+    try {
+      return (await navigator.permissions.query({ name: name as PermissionName })).state
+    } catch {
+      // This browser does not know the name. Earlier versions of Chromium know only the second.
+    }
+  return undefined
+}
