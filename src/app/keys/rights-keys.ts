@@ -1,0 +1,27 @@
+/** The keys that say who has which rights. A full server still stores them (`removal-keys.ts`). */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { removalMark } from './removal-keys.ts'
+import { reservedKeys, reservedNameOf } from './reserved-keys.ts'
+
+/** These say who is in which team, and who is erased. Only back ends write them. */
+const prefixes = [
+  `${reservedKeys.membersOfTeam}:`,
+  `${reservedKeys.teamsOfUser}:`,
+  reservedKeys.teamState,
+  reservedKeys.erasedUsers
+]
+const lists: readonly string[] = [
+  reservedKeys.allTeams,
+  reservedKeys.erasingTeams,
+  reservedKeys.userOrders,
+  reservedKeys.userAnswers
+]
+
+/** True for the keys in which back ends keep members and erased users, and note a removal. */
+export function isKeyOfRights(key: Uint8Array): boolean {
+  const name = reservedNameOf(key)
+  if (name === undefined) return false
+  // A change of a team begins with an intent record, so a full server refuses other changes there.
+  if (name === reservedKeys.unsettledTeams) return toMapKey(key).endsWith(removalMark)
+  return lists.includes(name) || prefixes.some(prefix => name.startsWith(prefix))
+}
