@@ -104,6 +104,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'browsers behind NATs keep a list with only a relay; needs root',
     needsBuild: true
   },
+  lan: {
+    script: 'lan/run.ts',
+    shows: 'peers find each other on a LAN, and pages reach a box without its uplink; needs root',
+    needsBuild: true
+  },
   phone: {
     script: 'networks/phone-run.ts',
     shows: 'a phone joins the demo by its QR code, and a neighbour does not; needs root',

@@ -13,7 +13,7 @@ const claims: Readonly<Record<string, readonly Claim[]>> = {
       'admits only peers and clients that have it'
     ],
     [
-      'cannot get in with a stolen, foreign, expired or postdated ticket',
+      'cannot get in with a stolen, foreign or expired ticket, or a postdated one that has an end',
       'nodejs/store/tickets.test.ts',
       'a hello is refused with the reason'
     ],

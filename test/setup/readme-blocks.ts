@@ -35,6 +35,7 @@ export function readmeBlocks(): readonly Block[] {
   // The code of these belongs to a whole app, and each has a test that follows it there.
   const followed = [
     'docs/guides/next-js.md',
+    'docs/guides/edge.md',
     'docs/tutorial.md',
     'docs/going-to-production.md',
     'docs/growing.md',

@@ -101,6 +101,7 @@ const below: Floor = {
     'Peers, keys and tickets': [
       ['A peer by itself', 'docs/guides/peers.md'],
       ['Browsers alone', 'docs/guides/browsers-alone.md'],
+      ['At the edge', 'docs/guides/edge.md'],
       ['Keys and lists', 'docs/guides/keys-and-lists.md'],
       ['Collections without a model', 'docs/guides/without-a-model.md'],
       ['Yjs documents', 'docs/guides/yjs.md'],

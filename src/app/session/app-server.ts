@@ -62,9 +62,13 @@ export class AppServer {
   ): Promise<Record<Name, string> | undefined> {
     const url = (this.#options.url ?? sessionPath).replace(/\/$/, '') + route
     const answer = await this.#fetch(method, url, user, signal).catch((cause: unknown) => {
-      throw new StoreError('ERR_NETWORK', `The app server cannot be reached at ${url}.`, {
-        cause
-      })
+      throw new StoreError(
+        'ERR_NETWORK',
+        `The app server cannot be reached at ${url}.${mixedContentHint(url)}`,
+        {
+          cause
+        }
+      )
     })
     if (answer !== undefined) this.#noteLostData(answer)
     if (answer === undefined || answer.response.status === 401) return undefined
@@ -107,6 +111,13 @@ export class AppServer {
     const text = await shortText(response, answerBytesMax)
     return { response, text, fields: fieldsOf(text) }
   }
+}
+
+/** A request that the browser blocks fails just like one to a box that is switched off. */
+function mixedContentHint(url: string): string {
+  return url.startsWith('http:') && globalThis.location?.protocol === 'https:'
+    ? " From https, that also needs the browser's permission to reach the local network."
+    : ''
 }
 
 /** What only `startServer` tells. */

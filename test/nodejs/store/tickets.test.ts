@@ -114,6 +114,11 @@ test('a hello is refused with the reason, if its ticket is stolen, foreign, expi
   expect(judge(ticketOf({}), 3_600_001)).toMatch(/expired/)
   expect(judge(ticketOf({}), -60_001)).toMatch(/future: the clock/)
   expect(judge(ticketOf({}), -60_000)).toBe('admitted')
+  // A clock at 1970 cannot tell whether a ticket has expired, and need not if it has no end.
+  const to1970Ms = 30_000 - Date.now()
+  expect(judge(ticketOf({ role: 'replica' }), to1970Ms)).toBe('admitted')
+  expect(judge(ticketOf({ role: 'replica', lifetimeMs: 1000 }), to1970Ms)).toMatch(/future/)
+  expect(judge(ticketOf({}), to1970Ms)).toMatch(/future/)
 })
 
 test('a wrong ticket text fails the start with the id to issue one for, and a key in the wrong place is not quoted', async () => {

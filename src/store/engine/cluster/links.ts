@@ -9,7 +9,7 @@ import type { Link, JoinFailure } from '../../api/status.ts'
 
 const noAddress: Obstacle = {
   reason: 'no-relay',
-  message: 'It has no address and no relay: it must reach a server first.'
+  message: 'It is away, or has not connected yet. It has no address and no relay to dial it by.'
 }
 
 const serverAway: Obstacle = {
@@ -33,7 +33,8 @@ export function links(
     .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
   // A relay that is no member leads to peers that have no address.
   const needsAddress = (network.relays?.().length ?? 0) === 0
-  const [joinFailure] = joinFailures(join, network)
+  const failures = joinFailures(join, network)
+  const joinFailure = failures.find(({ reason }) => !addressReasons.has(reason)) ?? failures[0]
   const joinObstacle = joinFailure && { reason: joinFailure.reason, message: joinFailure.message }
   // The way to a server is then an address of `join`, or a gateway, and not its own addresses.
   const hasOtherWay = joinObstacle !== undefined || (ringPeer.gate.isClient && connections.size > 0)
@@ -47,7 +48,7 @@ export function links(
       }
     const lacksAddress = obstacle === undefined && addresses.length === 0 && needsAddress
     const isBarred = obstacle !== undefined && addressReasons.has(obstacle.reason)
-    if (durable && (lacksAddress || (isBarred && hasOtherWay)))
+    if (durable && ((lacksAddress && join.length > 0) || (isBarred && hasOtherWay)))
       return undialledServer(ringPeer, peer, joinObstacle)
     if (lacksAddress) return { peer, way: 'none', obstacle: noAddress }
     return {

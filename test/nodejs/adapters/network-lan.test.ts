@@ -1,0 +1,102 @@
+/** What a LAN needs, as far as no multicast is sent. `test/e2e/lan.test.ts` has a real LAN. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
+import { parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
+import { diagnose } from '../../../src/adapters/libp2p/lan/local-network-access.ts'
+import { serviceTags } from '../../../src/adapters/libp2p/lan/service-tags.nodejs.ts'
+import { freePorts } from '../../../src/cli/start/listen.ts'
+import {
+  createPeer,
+  memoryStorage,
+  type Peer,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
+import { createSecret } from '../../../src/platforms/secret.ts'
+import { checkPeerOptions } from '../../../src/store/engine/input/options.ts'
+import { addressCheck } from '../../../src/store/engine/input/usable-addresses.ts'
+import { eventually, until } from '../../setup/until.ts'
+
+async function start(options: Partial<PeerOptions>): Promise<Peer> {
+  const defaults = { cluster: 'farm', storage: memoryStorage(), partitions: 16, listen: [] }
+  const peer = await createPeer({ ...defaults, ...options })
+  onTestFinished(() => peer.stop())
+  return peer
+}
+
+test('lan is refused without a generated secret, and without multicast', () => {
+  const platform = nodejsPlatform()
+  const check = (secret?: string, on: Parameters<typeof addressCheck>[0] = platform): unknown =>
+    checkPeerOptions(
+      platform,
+      { cluster: 'farm', storage: 'memory', lan: true, secret },
+      addressCheck(on)
+    )
+  expect(check(createSecret())).toMatchObject({ lan: true })
+  expect(() => check()).toThrow(/lan needs a secret/)
+  expect(() => check('the cows come home at seven')).toThrow(/lan needs a secret/)
+  const { searchLan: _, ...withoutMulticast } = platform
+  expect(() => check(createSecret(), withoutMulticast)).toThrow(/lan needs Node.js/)
+})
+
+test('peers share a service name only if they share the cluster and a key', async () => {
+  const [older, newer] = [await clusterKey('a', 'farm'), await clusterKey('b', 'farm')]
+  const open = { cluster: 'farm', clusterKeys: [], authorities: [] }
+  const tags = [
+    { clusterKeys: [newer] },
+    { clusterKeys: [older] },
+    { authorities: [older.peerId] },
+    { authorities: [older.peerId], cluster: 'shop' },
+    {}
+  ].flatMap(cluster => serviceTags({ ...open, ...cluster }))
+  expect(new Set(tags).size).toBe(5)
+  expect(serviceTags({ ...open, clusterKeys: [newer, older] })).toEqual(tags.slice(0, 2))
+})
+
+test.each([
+  ['denied', 'not-dialable'],
+  ['prompt', 'no-answer'],
+  ['granted', undefined],
+  ['unknown to the browser', 'not-https']
+])('with a permission that is %s, a failed dial of a box is %s', async (state, reason) => {
+  const query = async (): Promise<object> =>
+    state.startsWith('unknown') ? Promise.reject(new TypeError('no such name')) : { state }
+  vi.stubGlobal('location', { protocol: 'https:' }).stubGlobal('navigator', {
+    permissions: { query }
+  })
+  onTestFinished(() => void vi.unstubAllGlobals())
+  const address = parseAddress('/ip4/192.168.1.20/tcp/4302/ws') ?? expect.unreachable()
+  expect((await diagnose(address, new Error('failed')))?.reason).toBe(reason)
+})
+
+test('an address for WebRTC-direct on any free port is the same after a restart', async () => {
+  const options = { storage: memoryStorage(), listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'] }
+  const first = await start(options)
+  const { addresses } = first.status()
+  expect(addresses).toHaveLength(1)
+  await first.stop()
+  expect((await start(options)).status().addresses).toEqual(addresses)
+})
+
+test('in an outage, the addresses of a server are not given as the reason', async () => {
+  const [port] = await freePorts('127.0.0.1', 1)
+  const join = `http://127.0.0.1:${port}`
+  // A cluster without a secret may not dial this name, as an https page may not dial `ws://`.
+  const box = await start({
+    open: true,
+    listen: [`/ip4/127.0.0.1/tcp/${port}/ws`],
+    announce: ['/dns4/inner.invalid/tcp/1/ws']
+  })
+  const withoutAddress = await start({ join })
+  const options = { join, storage: memoryStorage(), durable: false, weight: 0, timeoutMs: 100 }
+  const tab = await start(options)
+  await until(() => tab.status().links.length === 2)
+  for (const peer of [tab, withoutAddress, box]) await peer.stop()
+  const reloaded = await start(options)
+  await eventually(() =>
+    expect(reloaded.status().links.map(({ obstacle }) => obstacle?.reason)).toEqual([
+      'no-answer',
+      'no-answer'
+    ])
+  )
+})
