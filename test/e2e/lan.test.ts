@@ -19,7 +19,7 @@ describe.runIf(hasNamespaces)('on a LAN', { timeout: 900_000 }, () => {
     expect(await stepsPassedIn('answers peers')).toBe(5)
   })
 
-  test('an https page reaches a box without the uplink', { tags: ['long'] }, async () => {
-    expect(await stepsPassedIn('page app')).toBe(6)
+  test('tickets and https pages work without the uplink', { tags: ['long'] }, async () => {
+    expect(await stepsPassedIn('tickets page app')).toBe(7)
   })
 })

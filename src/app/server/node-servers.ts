@@ -15,7 +15,6 @@ export interface Takers {
 }
 
 const finishedResponses = 'http.server.response.finish'
-const socketListenersMax = 20
 
 export class NodeServers {
   readonly #takers: Takers
@@ -111,8 +110,6 @@ export class NodeServers {
 
   #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {
     if (this.#isClosed) return refuse(socket, '503 Service Unavailable')
-    // With TLS, passing a socket on takes one listener more than Node.js allows without a warning.
-    socket.setMaxListeners(socketListenersMax)
     for (const sockets of [this.#sockets, ofServer]) {
       sockets.add(socket)
       socket.once('close', () => sockets.delete(socket))

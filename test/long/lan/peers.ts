@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { dataFolderDefault } from '../../../src/cli/shell/invocation/shared-flags.ts'
+import { createKey } from '../../../src/platforms/nodejs/authority.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
+import type { Shell } from '../../setup/followed-page.ts'
 import { poll } from '../../setup/scrape.ts'
 import { guideCommand, guideFile, Machine, passed, printed, run } from './site.ts'
 
@@ -20,6 +22,39 @@ function isLinked(box: Machine, others: number): Promise<void> {
       status.links.every(({ way }) => way === 'direct')
     )
   })
+}
+
+/** The ticket is issued once, while the clock is right. */
+const ticketedBox = (key: string): string => `
+  import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+  import { authorityOf, createPeer, issueTicket } from 'dynamesh/server'
+  const peer = await createPeer({
+    cluster: 'mill', storage: 'data', lan: true, authority: authorityOf('${key}'),
+    listen: ['/ip4/0.0.0.0/tcp/0', '/ip4/0.0.0.0/udp/0/webrtc-direct'],
+    ticket({ peerId }) {
+      if (!existsSync('ticket'))
+        writeFileSync('ticket', issueTicket('${key}', { cluster: 'mill', peerId, role: 'replica' }))
+      return readFileSync('ticket', 'utf8')
+    }
+  })
+  console.log(peer.status().addresses.join(' '))
+  setInterval(() => {
+    if (peer.status().connections.length > 0)
+      peer.put(crypto.randomUUID(), null, 'x', { w: 2 }).then(() => console.log('stored'), () => {})
+  }, 500)`
+
+export async function ticketsStory(): Promise<void> {
+  const files = { 'box.js': ticketedBox(createKey()) }
+  const boxes = ['wheel', 'silo'].map(name => new Machine(name, files))
+  const first = boxes.map((box, index) => box.at(40 + index).run('node box.js'))
+  for (const program of first) await printed(program, 'stored')
+  await Promise.all(first.map(program => program.stop('SIGKILL')))
+  const second = boxes.map((box, index) => box.at(50 + index).runIn1970('node box.js'))
+  for (const program of second) await printed(program, 'stored')
+  const webRtcOf = ({ output }: Shell): string =>
+    /\/udp\/\S+/.exec(output)?.[0] ?? assert.fail(output)
+  assert.deepEqual(second.map(webRtcOf), first.map(webRtcOf))
+  passed('boxes with tickets meet again in 1970, and keep their ports for WebRTC')
 }
 
 export async function peersStory(): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * `npm run long -- lan [peers|answers|page|app]`: follows the guide "At the edge" on a LAN of network
+ * `npm run long -- lan [story]`: follows the guide "At the edge" on a LAN of network
  * namespaces, which no multicast leaves. Needs root.
  */
 import { runInNamespaces } from '../networks/namespaces.ts'

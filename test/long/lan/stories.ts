@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict'
 import { answersStory } from './answers.ts'
 import { appStory, pageStory } from './pages.ts'
-import { peersStory } from './peers.ts'
+import { peersStory, ticketsStory } from './peers.ts'
 import { createLan, endPrograms } from './site.ts'
 
 const stories = new Map([
   ['peers', peersStory],
+  ['tickets', ticketsStory],
   ['answers', answersStory],
   ['page', pageStory],
   ['app', appStory]

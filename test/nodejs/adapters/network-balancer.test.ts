@@ -89,7 +89,6 @@ test('a client keeps one connection, and goes on writing and watching when its e
 
 test('a member that can dial only the balancer reaches each edge peer through it', async () => {
   const { edges, port } = await balanced()
-  const warned = vi.spyOn(process, 'emitWarning')
   // A page from the internet is barred from the inner addresses in the same way.
   const inner = { reason: 'not-dialable', message: 'Its address is private.' } as const
   vi.spyOn(nodejsTransports, 'barrier').mockImplementation(address =>
@@ -106,5 +105,4 @@ test('a member that can dial only the balancer reaches each edge peer through it
     true,
     true
   ])
-  expect(warned).not.toHaveBeenCalled()
 })

@@ -1,4 +1,5 @@
 /** What a LAN needs, as far as no multicast is sent. `test/e2e/lan.test.ts` has a real LAN. */
+import { once } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
 import { parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
@@ -69,15 +70,6 @@ test.each([
   expect((await diagnose(address, new Error('failed')))?.reason).toBe(reason)
 })
 
-test('an address for WebRTC-direct on any free port is the same after a restart', async () => {
-  const options = { storage: memoryStorage(), listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'] }
-  const first = await start(options)
-  const { addresses } = first.status()
-  expect(addresses).toHaveLength(1)
-  await first.stop()
-  expect((await start(options)).status().addresses).toEqual(addresses)
-})
-
 test('in an outage, the addresses of a server are not given as the reason', async () => {
   const [port] = await freePorts('127.0.0.1', 1)
   const join = `http://127.0.0.1:${port}`
@@ -99,4 +91,20 @@ test('in an outage, the addresses of a server are not given as the reason', asyn
       'no-answer'
     ])
   )
+})
+
+test('a WebSocket that is passed on to another server causes no warning of Node.js', async () => {
+  const [port] = await freePorts('127.0.0.1', 1)
+  const front = await start({ listen: [`/ip4/127.0.0.1/tcp/${port}/ws`] })
+  const behind = await start({
+    listen: ['/ip4/127.0.0.1/tcp/0/ws'],
+    join: front.status().addresses
+  })
+  await until(() => front.members().some(({ self, addresses }) => !self && addresses.length > 0))
+  const warned = vi.spyOn(process, 'emitWarning')
+  onTestFinished(() => warned.mockRestore())
+  const socket = new WebSocket(`ws://127.0.0.1:${port}/?to=${behind.peerId}`)
+  await once(socket, 'open')
+  socket.close()
+  expect(warned).not.toHaveBeenCalled()
 })

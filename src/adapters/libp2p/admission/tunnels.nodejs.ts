@@ -13,6 +13,8 @@ import { tunnelsMax } from '../../../dynamo/core/limits.ts'
 import { endpointOf, parseAddress } from '../addresses.ts'
 
 const connectTimeoutMs = 2000
+/** Two pipelines and the server's own listeners are more than Node.js allows without a warning. */
+const socketListenersMax = 20
 
 export class Tunnels {
   readonly #addressesOf: (peer: string) => readonly string[]
@@ -66,6 +68,7 @@ export async function passOn(
   addresses: readonly string[],
   start: Buffer
 ): Promise<void> {
+  outer.setMaxListeners(socketListenersMax)
   outer.pause().on('error', () => outer.destroy())
   for (const place of addresses.flatMap(placeOf)) {
     const inner = outer.destroyed ? undefined : await connected(place)

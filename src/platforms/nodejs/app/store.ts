@@ -67,7 +67,6 @@ export interface AppStore extends Pick<
  * libp2p takes sockets, and relays for members, only while it has one.
  */
 const inner = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
-const anyPort = ['/ip4/0.0.0.0/tcp/0']
 const lockedRetryMs = 200
 /** The tabs of the last run have all connected by then. */
 const givingWayMs = 120_000
@@ -172,9 +171,9 @@ function peerOptions(
     ? {
         storage: join(settings.folder, appNames.store),
         // A free port is first sought among those of the last run, so the inner one chooses last.
-        listen: [...(peer.listen ?? (peer.lan === true ? anyPort : [])), inner.listen]
+        listen: [...(peer.listen ?? []), inner.listen]
       }
-    : { storage: 'memory', weight: 0, listen: peer.listen ?? anyPort }
+    : { storage: 'memory', weight: 0, listen: peer.listen ?? ['/ip4/0.0.0.0/tcp/0'] }
   return {
     ...peer,
     ...role,
