@@ -32,7 +32,7 @@ export async function answersStory(): Promise<void> {
   ].map(address => `${address}/p2p/${idOf(2)}`)
   const socket = multicastDns({ interface: routerIp, bind: '0.0.0.0' })
   socket.on('query', ({ questions }) => {
-    const name = questions[0]?.name ?? ''
+    const name = questions?.[0]?.name ?? ''
     assert.match(name, /^_dm-[\da-f]{12}\._udp\.local$/)
     for (const address of [...unusable, usable])
       socket.respond([

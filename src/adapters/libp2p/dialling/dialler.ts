@@ -147,10 +147,11 @@ export class Dialler {
         ? this.#places().map(place => `${place}/p2p/${peer}`)
         : []
     const plan = dialPlan(peer, [...addresses, ...outer], present, this.#context)
-    if (plan.length === 0)
+    if (plan.length === 0) {
       for (const address of addresses.flatMap(text => parseAddress(text) ?? []))
         this.entrances.failed(address, reason)
-    if (plan.length === 0) this.#explain(peer, addresses, reason)
+      this.#explain(peer, addresses, reason)
+    }
     const late: ParsedAddress[] = []
     for (const attempt of this.#tries(plan, late, present === 'not' ? failures : undefined)) {
       if (signal.aborted) break

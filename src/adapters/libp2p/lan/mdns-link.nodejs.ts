@@ -84,7 +84,7 @@ export class MdnsLink {
     service.mdns = this.#socket
     this.#socket.on('query', (query, { address }) => {
       const nowMs = this.#options.clock.monotonicMs()
-      if (query.questions[0]?.name !== tag || !this.#subnet.check(address)) return
+      if (query.questions?.[0]?.name !== tag || !this.#subnet.check(address)) return
       if (nowMs - answeredAtMs < answerIntervalMsMin) return
       answeredAtMs = nowMs
       service._onMdnsQuery(query)
