@@ -6,11 +6,12 @@ import { createHash } from 'node:crypto'
 import { openAsBlob } from 'node:fs'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Mutex } from '../../store/support/mutex.ts'
 import { shortText } from './answers.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { pieceBytes } from './pieces.ts'
 import { isHash } from './reference.ts'
-import { deleteIfOld, deleteOldDrafts, namesIn, writeWhole } from './whole-file.ts'
+import { deleteIfOld, deleteOldDrafts, namesIn, atomicWriteIn } from './whole-file.ts'
 
 export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
@@ -26,14 +27,9 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     if (!names.has(name) && isHash(name)) await deleteIfOld(join(folder, 'blobs', name))
   await deleteOldDrafts(folder)
 
-  let last: Promise<unknown> = Promise.resolve()
-  const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> => {
-    const result = last.then(work)
-    last = result.catch(() => {})
-    return result
-  }
+  const mutex = new Mutex()
   const save = async (row: Row): Promise<void> => {
-    await writeWhole(folder, fileOf('rows', row.path), [JSON.stringify(row)], rename)
+    await atomicWriteIn(folder, fileOf('rows', row.path), JSON.stringify(row), rename)
     rows.set(row.path, row)
   }
   const remove = async (path: string): Promise<void> => {
@@ -44,24 +40,24 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
   return {
     rows: async () => [...rows.values()],
     read: path =>
-      inTurn(async () => {
+      mutex.run(async () => {
         const row = rows.get(path)
         return row && { row, blob: await openAsBlob(fileOf('blobs', path)) }
       }),
     add: (row, blob) =>
-      inTurn(async () => {
+      mutex.run(async () => {
         if (rows.has(row.path)) return
-        await writeWhole(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
+        await atomicWriteIn(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
         await save(row)
       }),
     change: (path, change) =>
-      inTurn(async () => {
+      mutex.run(async () => {
         const before = rows.get(path)
         const after = before && change(before)
         await (after ? save(after) : remove(path))
       }),
     clear: check =>
-      inTurn(async () => {
+      mutex.run(async () => {
         check([...rows.values()])
         for (const path of rows.keys()) await remove(path)
       }),

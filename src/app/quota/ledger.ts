@@ -2,8 +2,11 @@
  * The count of each account. A check cannot wait for a read, so a server follows all rows. It adds
  * its own writes at once, and saves them a moment later.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backoffMs, pause, realSurroundings } from '../../store/support/surroundings.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
 import { randomDigits } from '../model/ids.ts'
 import type { Worker } from '../runtime/left-work.ts'
 import { partsOfAccount, type AccountName } from './accounts.ts'
@@ -73,7 +76,7 @@ export class Ledger {
   readonly #server = randomDigits()
   readonly #accounts = new Map<AccountName, Account>()
   readonly #timers = new Map<Account, { readonly delayMs: number; cancel(): void }>()
-  readonly #writes = new Map<AccountName, Promise<void>>()
+  readonly #writes = new KeyedMutex<AccountName>()
 
   constructor(peer: Peer, worker: Worker) {
     this.#peer = peer
@@ -109,22 +112,24 @@ export class Ledger {
 
   save(account: Account): Promise<void> {
     this.#cancel(account)
-    return this.#inTurn(account, () => this.#write(account)).catch((error: unknown) => {
-      this.#saveIn(account, saveMs.later)
-      throw error
-    })
+    return this.#writes
+      .run(account.name, () => this.#write(account))
+      .catch((error: unknown) => {
+        this.#saveIn(account, saveMs.later)
+        throw error
+      })
   }
 
   /** Never rejects. The next recount mends a count that is lost. */
   async saveAll(): Promise<void> {
     const due = [...this.#timers.keys()].map(account => this.save(account))
-    await Promise.allSettled([...due, ...this.#writes.values()])
+    await Promise.allSettled([...due, this.#writes.settled()])
   }
 
   drop(account: Account): Promise<void> {
     this.#cancel(account)
     this.#accounts.delete(account.name)
-    return this.#inTurn(account, async () => {
+    return this.#writes.run(account.name, async () => {
       if (account.stored === undefined) return
       await this.#shownOf(account)?.delete(shownId, null, { force: true })
       await ledgerOf(this.#peer).delete(account.name, null, { force: true })
@@ -158,14 +163,6 @@ export class Ledger {
     return kind === 'team' || kind === 'user' ? shownOf(this.#peer, kind, id) : undefined
   }
 
-  #inTurn({ name }: Account, work: () => Promise<void>): Promise<void> {
-    const ended = (this.#writes.get(name) ?? Promise.resolve()).then(work, work).finally(() => {
-      if (this.#writes.get(name) === ended) this.#writes.delete(name)
-    })
-    this.#writes.set(name, ended)
-    return ended
-  }
-
   #saveIn(account: Account, delayMs: number): void {
     const { signal, onError } = this.#worker
     if (signal.aborted || (this.#timers.get(account)?.delayMs ?? Infinity) <= delayMs) return
@@ -191,7 +188,11 @@ export class Ledger {
         return
       } catch (error) {
         onError(error)
-        await pause(realSurroundings, backoffMs(realSurroundings, failures, backoff), signal)
+        await pause(
+          realSurroundings,
+          jitteredBackoffMs(realSurroundings, failures, backoff),
+          signal
+        )
       }
   }
 
@@ -199,7 +200,8 @@ export class Ledger {
     const account = row === undefined ? this.#accounts.get(name) : this.open(name)
     if (account === undefined) return
     if (row !== undefined) account.take(row, account.own)
-    else if (!this.#timers.has(account) && !this.#writes.has(name)) this.#accounts.delete(name)
+    else if (!this.#timers.has(account) && this.#writes.pending(name) === 0)
+      this.#accounts.delete(name)
   }
 }
 

@@ -2,12 +2,13 @@
  * The key of one row. It changes by the Paxos of `agree`, with two additions (see `README.md`):
  * an agreed state is marked, so that one `get` reads it, and the key of a removed row is deleted.
  */
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
+import { pause } from '../../store/support/pause.ts'
 import { accountRemovalMark } from '../../app/keys/removal-keys.ts'
-import { backoffMs, pause } from '../../store/support/surroundings.ts'
 import { takenOf } from '../../app/agree/agree.ts'
 import { compare, includes, type Ballot } from '../../app/agree/ballots.ts'
 import {
@@ -21,7 +22,7 @@ import {
 } from '../../app/agree/paxos.ts'
 import type { Row } from './schema.ts'
 import type { Item, Key, Store } from './store.ts'
-import { inTurn } from './turns.ts'
+import { withMutex } from './peer-mutex.ts'
 
 export interface Stored {
   readonly format: 1
@@ -84,7 +85,7 @@ export class Register {
   async read(item?: Item): Promise<Stored | undefined> {
     const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
     if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
-    return this.#inTurn(() => this.fence())
+    return this.#withMutex(() => this.fence())
   }
 
   /** Reads the row, and makes every change that is under way either count now, or begin again. */
@@ -99,11 +100,11 @@ export class Register {
   async giveWay(): Promise<void> {
     const { surroundings } = this.#store
     for (let look = 1; look <= looks.most && !isQuiet((await this.#read()).state); look++)
-      await pause(surroundings, backoffMs(surroundings, look, looks), new AbortController().signal)
+      await pause(surroundings, jitteredBackoffMs(surroundings, look, looks))
   }
 
   change(change: Change): Promise<Changed> {
-    return this.#inTurn(() => this.#propose(this.#store.peer, change))
+    return this.#withMutex(() => this.#propose(this.#store.peer, change))
   }
 
   async #propose(author: object, change: Change): Promise<Changed> {
@@ -168,8 +169,8 @@ export class Register {
   }
 
   /** Changes of one key in one process would only outbid each other. */
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    return inTurn(this.#store.peer, JSON.stringify(this.#key), work)
+  #withMutex<Result>(work: () => Promise<Result>): Promise<Result> {
+    return withMutex(this.#store.peer, JSON.stringify(this.#key), work)
   }
 }
 

@@ -3,11 +3,13 @@
  * folder. Ports stay the same so that a page which was open, and the peers themselves, find each
  * other again.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { createSecret } from '../../../platforms/secret.ts'
 import { makeFolder } from '../../../adapters/filesystem/make-folder.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
 import { freePorts, isPortFree } from '../../start/listen.ts'
 import { reason } from '../../shell/terminal/named-file.ts'
 
@@ -87,12 +89,8 @@ export async function choosePorts(plan: EdgePlan): Promise<void> {
 
 /** Serialises concurrent saves of the layout. Each call resolves once its state is on disk. */
 export function layoutSaver(folder: string, plans: readonly EdgePlan[]): () => Promise<void> {
-  let last: Promise<void> = Promise.resolve()
-  return () => {
-    // The previous save reports its failure to its own caller.
-    last = last.catch(() => undefined).then(async () => saveLayout(folder, plans))
-    return last
-  }
+  const mutex = new Mutex()
+  return () => mutex.run(() => saveLayout(folder, plans))
 }
 
 /** Remembers the peers; a crash leaves either the old file or the new one. */
@@ -106,8 +104,7 @@ export async function saveLayout(folder: string, plans: readonly EdgePlan[]): Pr
   }))
   try {
     await makeFolder(folder)
-    await writeFile(`${file}.draft`, JSON.stringify({ peers }, undefined, 2) + '\n')
-    await rename(`${file}.draft`, file)
+    await atomicWrite(file, JSON.stringify({ peers }, undefined, 2) + '\n', { mode: 0o666 })
   } catch (error) {
     throw unwritable(folder, error)
   }
