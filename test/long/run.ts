@@ -108,6 +108,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'box/run.ts',
     shows: 'a restaurant works on its box while the uplink is cut; needs root'
   },
+  lan: {
+    script: 'lan/run.ts',
+    shows: 'peers find each other on a LAN, and pages reach a box without its uplink; needs root',
+    needsBuild: true
+  },
   phone: {
     script: 'networks/phone-run.ts',
     shows: 'a phone joins the demo by its QR code, and a neighbour does not; needs root',

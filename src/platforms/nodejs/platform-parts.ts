@@ -43,6 +43,10 @@ export function platformWith(
       return name === 'memory' ? memoryStorage(limits) : filesystemStorage(name, limits)
     },
     network: settings => libp2pNetwork({ ...settings, ...network, clock, random }),
+    searchLan: async (lan, peerId) => {
+      const { searchLan } = await import('../../adapters/libp2p/lan/discovery.nodejs.ts')
+      return searchLan({ lan, peerId, clock })
+    },
     loadMemberCode: async () => memberCodeWith(replicaPolicy),
     outboxPolicy,
     clusterKey: nodejsClusterKey,

@@ -24,7 +24,6 @@ import {
   listedObstacle,
   Obstacles,
   refusal,
-  unreadList,
   type ObstaclesOptions
 } from './obstacles.ts'
 import { fetchPeerList, webSocketAddress, type PeerList } from '../peer-list.ts'
@@ -148,10 +147,11 @@ export class Dialler {
         ? this.#places().map(place => `${place}/p2p/${peer}`)
         : []
     const plan = dialPlan(peer, [...addresses, ...outer], present, this.#context)
-    if (plan.length === 0)
+    if (plan.length === 0) {
       for (const address of addresses.flatMap(text => parseAddress(text) ?? []))
         this.entrances.failed(address, reason)
-    if (plan.length === 0) this.#explain(peer, addresses, reason)
+      this.#explain(peer, addresses, reason)
+    }
     const late: ParsedAddress[] = []
     for (const attempt of this.#tries(plan, late, present === 'not' ? failures : undefined)) {
       if (signal.aborted) break
@@ -159,8 +159,11 @@ export class Dialler {
         return await this.#dialOne(attempt, isBetter(present, 'not'), signal)
       } catch (error) {
         reason = this.#failed(attempt.address, error)
-        if (!signal.aborted) this.entrances.failed(attempt.address, error)
-        if (!signal.aborted) this.#explain(peer, addresses, reason)
+        const diagnosis = await this.obstacles.diagnose(attempt.address, error)
+        if (!signal.aborted) {
+          this.entrances.failed(attempt.address, diagnosis?.message ?? error)
+          this.#explain(peer, [...addresses, ...outer], reason)
+        }
         if (error instanceof NoAnswerError && !isWebRtc(attempt)) late.push(attempt.address)
         if (
           peer !== undefined &&
@@ -219,13 +222,13 @@ export class Dialler {
       return peer
     } catch (error) {
       if (signal.aborted) throw error
-      if (!isLasting(error)) this.entrances.failed({ text: url, peer: undefined }, error)
-      this.obstacles.set(
-        url,
+      const obstacle =
         list === undefined
-          ? (barrier ?? unreadList(error))
+          ? (barrier ?? (await this.obstacles.ofUnreadList(server, error)))
           : listedObstacle(list, this.#obstacle(list.addresses, error))
-      )
+      if (!isLasting(error))
+        this.entrances.failed({ text: url, peer: undefined }, list ? error : obstacle.message)
+      this.obstacles.set(url, obstacle)
       throw error
     }
   }
@@ -280,10 +283,13 @@ export class Dialler {
 
   #obstacle(addresses: readonly string[], error: unknown): Obstacle {
     if (error instanceof Error && isLasting(error)) return refusal(error.message)
-    return dialObstacle(addresses, address =>
-      address.relay !== undefined && this.#context.isConnected(address.relay)
-        ? undefined
-        : this.#barrier(address)
+    return dialObstacle(
+      addresses,
+      address =>
+        address.relay !== undefined && this.#context.isConnected(address.relay)
+          ? undefined
+          : this.#barrier(address),
+      address => this.obstacles.diagnosisOf(address)
     )
   }
 

@@ -1,5 +1,7 @@
 /** A machine that is cut off from the others, with real sockets, folders and accounts. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { folderStorage } from '../../../../src/entry/files-server.ts'
@@ -11,14 +13,23 @@ import {
 } from '../../../../src/entry/server.ts'
 import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
+import { readText } from '../../../setup/project.ts'
 import { hireStaff, startMachine, type MachineOptions } from '../../../setup/restaurant/machine.ts'
 import { model, newOrder, team } from '../../../setup/restaurant/model.ts'
 import { eventually, until } from '../../../setup/until.ts'
-import { printed } from '../teams/printed.ts'
 import { backEnd, listening, smallRing } from './app.ts'
 
 const key = createKey()
 const quiet = { ...smallRing, logger: { debug() {}, info() {}, warn() {} } }
+
+/** Imports a file of the guide, with the source in place of the package. */
+async function printed<Exports>(name: string): Promise<Exports> {
+  const [, rest = ''] = readText('docs/guides/edge.md').split(`\`\`\`js ${name}\n`)
+  const entry = new URL('../../../../src/entry/server.ts', import.meta.url).href
+  const file = join(await temporaryFolder(), 'printed.mjs')
+  await writeFile(file, rest.slice(0, rest.indexOf('```')).replace('dynamesh/server', entry))
+  return (await import(file)) as Exports
+}
 
 /** The box's way to the ports of the cloud. */
 async function uplinkTo(ports: readonly number[]) {
