@@ -57,6 +57,7 @@ function setUplink(world: World, isUp: boolean): void {
     ? { fromMs, untilMs: Math.min(untilMs, scene.nowMs + returnMs) }
     : { fromMs: scene.nowMs, untilMs: scene.nowMs + scene.islandMs }
   if (isUp) setBoxClock(world, 0)
+  if (world.changedPage !== undefined) world.changedPage.keepsTicket = isUp
 }
 
 /** Joann also has the changed page, which keeps its ticket. */

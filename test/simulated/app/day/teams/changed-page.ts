@@ -15,6 +15,8 @@ import { collections, users } from './model.ts'
 const triesEveryMs = 500
 
 export class ChangedPage {
+  /** Once this is set, the page never asks for another ticket. */
+  keepsTicket = false
   readonly #world: World
   readonly #user: string
   readonly #peer: PeerId
@@ -42,7 +44,7 @@ export class ChangedPage {
     const host = scene.stage.cluster.peer(this.#peer)
     if (host.run === undefined) return
     scene.after(triesEveryMs, () => this.#goOn())
-    if (scene.oneIn(12)) {
+    if (scene.oneIn(12) && !this.keepsTicket) {
       this.#ticket = undefined
       host.run.call(peer => peer.renewTicket()).catch(() => undefined)
     }
