@@ -80,10 +80,10 @@ export class ChangedPage {
       turn: undefined,
       after: []
     })
-    const read = (): Message => ({
+    const read = (name: string = scene.pick([...collections, '@team'])): Message => ({
       type: 'fetch-range',
       id,
-      list: listPrefix(utf8(group(scene.pick([...collections, '@team'])))),
+      list: listPrefix(utf8(group(name))),
       from: undefined,
       before: undefined,
       limit: 1,
@@ -95,8 +95,12 @@ export class ChangedPage {
       'writes an entry': () => put(entry),
       'edits a text': () => put(itemKey(logOf(entry), utf8(`${id}~${this.#user}`)))
     }
-    const [what, make] = scene.pick(Object.entries(tries))
-    const forged = scene.hasRules ? forgery(this.#world, this.#peer) : undefined
+    const [what, make] = this.keepsTicket
+      ? ['reads the members', () => read('@team')]
+      : scene.pick(Object.entries(tries))
+    // A forgery is refused under any ticket, so it cannot show that a kept ticket still counts.
+    const forged =
+      scene.hasRules && !this.keepsTicket ? forgery(this.#world, this.#peer) : undefined
     const message = forged === undefined ? make() : { ...put(forged.key), ...forged }
     if (forged === undefined) scene.count(`changed page: ${what}`)
     traffic.sent(this.#peer, server, message)
