@@ -7,7 +7,7 @@ import { MdnsDiscovery } from '../../../src/adapters/libp2p/lan/discovery.nodejs
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { cloudIp, passed, routerIp } from './site.ts'
 
 const idOf = (seed: number): PeerId => ed25519Identity(new Uint8Array(32).fill(seed)).peerId

@@ -7,7 +7,7 @@ import { dataFolderDefault } from '../../../src/cli/shell/invocation/shared-flag
 import { createKey } from '../../../src/platforms/nodejs/authority.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import type { Shell } from '../../setup/followed-page.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { guideCommand, guideFile, Machine, passed, printed, run } from './site.ts'
 
 /** Waits until the box is connected to so many others, and knows no further member. */

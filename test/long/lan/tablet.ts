@@ -7,7 +7,7 @@ import { chromium, type Page } from 'playwright'
 import { ensureBrowser } from '../../setup/browser.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { cloudIp, folderWith, guideFile, run, shell, type Machine } from './site.ts'
 
 const origin = 'https://shop.example'
