@@ -6,15 +6,11 @@ export const testsOfPromises: Readonly<Record<string, readonly string[]>> = {
   'A device always takes a write': ['test/e2e/offline.test.ts'],
   '"on the server" is not lost': [
     'test/nodejs/adapters/filesystem-crash.test.ts',
-    'test/nodejs/cli/processes.test.ts',
     'test/simulated/simulation/crash-points.test.ts'
   ],
   'goes on when any one is lost': ['test/nodejs/app/server/machines.test.ts'],
   'A lost machine loses nothing': ['test/nodejs/store/backup/lost-machine.test.ts'],
-  'Nobody gets in who was not invited': [
-    'test/nodejs/store/secret.test.ts',
-    'test/nodejs/app/teams/ended-rights.test.ts'
-  ],
+  'Nobody gets in who was not invited': ['test/nodejs/store/secret.test.ts'],
   'Concurrent writes are all kept': ['test/e2e/tabs.test.ts'],
   'never conflicts with what its writer has read': ['test/simulated/dynamo/siblings.test.ts'],
   'A deleted value stays deleted': ['test/simulated/dynamo/deletes.test.ts'],

@@ -108,6 +108,8 @@ test(
       await lost.lose()
       next.mesh.attach(balancer.server)
       await next.api.signUpEmail({ body: bodyOf(`user${index}`) })
+      // The page has no copy of this entry at first, so it can edit it only once it has reconnected.
+      await eventually(() => visits.get('door'))
       await visits.update('door', (count = 0) => count + 1)
       await session.actions.send('count', {})
       await delivered(session)
