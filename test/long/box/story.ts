@@ -26,7 +26,7 @@ import {
   type MachineOptions
 } from '../../setup/restaurant/machine.ts'
 import { newOrder, team } from '../../setup/restaurant/model.ts'
-import { poll } from '../../setup/scrape.ts'
+import { poll } from '../../setup/poll.ts'
 import { smallS3 } from '../../setup/small-s3.ts'
 import { bundle } from '../../setup/tab-page.ts'
 import { createInternet, serverIp } from '../networks/internet.ts'
