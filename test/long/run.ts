@@ -104,6 +104,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'browsers behind NATs keep a list with only a relay; needs root',
     needsBuild: true
   },
+  box: {
+    script: 'box/run.ts',
+    shows: 'a restaurant works on its box while the uplink is cut; needs root'
+  },
   lan: {
     script: 'lan/run.ts',
     shows: 'peers find each other on a LAN, and pages reach a box without its uplink; needs root',

@@ -39,7 +39,7 @@ export function serveUsersOn(
   const parts = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
-  // A login does not insist on a majority, so that an outage locks nobody out.
+  // A login does not insist on a majority, so that an outage locks out no user who is known here.
   sessions.keepOut(isErased)
 
   async function eraseCovered(prefix: string): Promise<void> {

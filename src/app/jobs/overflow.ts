@@ -5,7 +5,7 @@
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import type { Lane, Lanes, LanesParts } from '../runtime/lanes.ts'
-import { groupOf, queueOf } from './stored.ts'
+import { groupOf, isChange, queueOf } from './stored.ts'
 
 interface OverflowParts {
   /** For each collection. */
@@ -13,6 +13,9 @@ interface OverflowParts {
   changesIn(group: string): number
   isMine(item: string): boolean
   add(item: string): void
+  lanesOfOthers(): readonly Lane[]
+  /** Takes a lane out of memory. False while it runs. */
+  release(lane: Lane): boolean
   range(list: string, options: RangeOptions): Promise<RangeResult>
   lanes(run: LanesParts['run']): Lanes
 }
@@ -31,6 +34,7 @@ export class Overflow {
   readonly #outdated = new Set<string>()
   /** Scans that are needed if this back end takes shards over. */
   readonly #ofOthers = new Set<string>()
+  #mayHaveLostShards = false
 
   constructor(parts: OverflowParts) {
     this.#parts = parts
@@ -52,8 +56,19 @@ export class Overflow {
   }
 
   shardsChanged(): void {
+    this.#mayHaveLostShards = true
     for (const scan of this.#ofOthers) this.#need(scan)
     this.#ofOthers.clear()
+  }
+
+  /** Two back ends that are each full of the other's changes would wait for each other for ever. */
+  #releaseLostLanes(): void {
+    this.#mayHaveLostShards = false
+    for (const lane of this.#parts.lanesOfOthers()) {
+      if (!isChange(lane.name)) continue
+      if (this.#parts.release(lane)) this.#ofOthers.add(scanOf(lane.name))
+      else this.#mayHaveLostShards = true
+    }
   }
 
   #need(scan: string): void {
@@ -66,6 +81,7 @@ export class Overflow {
     const list = scan.slice(group.length + 1)
     // The last tenth is left to users' edits, so that they need not wait for the whole import.
     const room = Math.ceil(0.9 * this.#parts.changesMax) - this.#parts.changesIn(group)
+    if (room <= 0 && this.#mayHaveLostShards) this.#releaseLostLanes()
     if (room <= 0) return lookMs
     if (!this.#cursors.has(scan)) this.#outdated.delete(scan)
     const { entries, next } = await this.#parts.range(list, {

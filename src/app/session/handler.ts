@@ -4,14 +4,16 @@
  */
 import { limitUserConnections } from './user-connections.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { islandGrantPrefix } from '../../dynamo/core/members/island.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { islandModeOf } from '../../store/extension/hooks.ts'
 import { areAllServersNew } from '../runtime/write-check.ts'
 import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { Refusal } from '../http/failures.ts'
-import { loggedIn } from '../http/login.ts'
+import { loggedIn, unavailable } from '../http/login.ts'
 import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
 import { mustBeOwnSite } from '../http/origins.ts'
 import { answering, preflight } from '../http/small-handler.ts'
@@ -94,7 +96,16 @@ export function sessionHandlerOn<Extra>(
 
   let isErased: ((user: string) => Promise<boolean>) | undefined
 
-  async function login(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+  const login = (request: Request, extra: Extra): Promise<HttpLogin | undefined> =>
+    askLogin(request, extra).catch(unavailable)
+
+  async function askLogin(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
+    if (islandModeOf(peer).state === 'expired')
+      throw new Refusal(
+        503,
+        'ERR_READ_QUORUM',
+        'This server has been cut off for too long to know who has access. Your work stays on this device.'
+      )
     const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
     if (!who) return undefined
     // A user that is no text is left to the checks of the caller.
@@ -116,7 +127,9 @@ export function sessionHandlerOn<Extra>(
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { user, limits } = who
       const grants = [...who.grants, ...grantsOfSender(senderOf(user, peerId))]
-      const signed = JSON.stringify([who.grants, limits])
+      const { id: island } = islandModeOf(peer)
+      if (island !== undefined) grants.push({ prefix: islandGrantPrefix(island), read: true })
+      const signed = JSON.stringify([who.grants, limits, island])
       const isLabelled = who.grants.some(({ label }) => label !== undefined)
       const fitsOlderPages = isLabelled && areAllServersNew(peer)
       const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
@@ -126,7 +139,7 @@ export function sessionHandlerOn<Extra>(
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // A `renew` of a moment ago has missed this ticket, whose grants were read before it.
       who = await checkedLogin(request, extra)
-      if (JSON.stringify([who.grants, who.limits]) === signed) return ticket
+      if (JSON.stringify([who.grants, who.limits, islandModeOf(peer).id]) === signed) return ticket
     }
     throw new StoreError('ERR_OVERLOADED', 'The login function gives other grants at each call.')
   }

@@ -3,7 +3,7 @@ import type { BetterAuthOptions } from 'better-auth'
 import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { backedUp } from '../../store/extension/hooks.ts'
+import { backedUp, islandModeOf } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
@@ -65,6 +65,7 @@ export function dynameshAdapter(
     const tables = new Tables(store, schema, (table, row) =>
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
+    const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
     let tidyAtMs = 0
     const beforeWrite = (table: string): void => {
       // The version may not have been noted when the adapter was opened.
@@ -79,7 +80,9 @@ export function dynameshAdapter(
       // A transaction waits for the backup once, at its end.
       const saved = (): Promise<void> | undefined =>
         queries.isTransaction ? undefined : backedUp(peer)
-      const adapter = callsOf({ tables, queries, beforeWrite, saved })
+      const reader = (): Queries =>
+        islandModeOf(peer).state === 'island' && !queries.isTransaction ? local : queries
+      const adapter = callsOf({ tables, queries, reader, beforeWrite, saved })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }
     const transaction: DBAdapter['transaction'] = async work => {

@@ -1,5 +1,6 @@
 /** The hooks by which the layers above the store take part in one running peer (`README.md`). */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { IslandMode } from '../../dynamo/core/members/island.ts'
 import type { UserLimit } from '../../dynamo/core/members/user-limit.ts'
 import type { WriteCheck } from '../../dynamo/core/write-check.ts'
 import type { Logger } from '../../dynamo/ports/logger.ts'
@@ -36,6 +37,7 @@ export interface EngineView {
   readonly logger: Logger
   /** True if this server has ever been restored from a backup. */
   wasRestored(): boolean
+  islandMode(): IslandMode
   /**
    * For each other member of the ring, whether its release can validate writes. Only a connection
    * tells that, so it is `undefined` for a member that is not connected.
@@ -59,6 +61,11 @@ export function hooksOf(peer: object): PeerHooks {
  */
 export function backedUp(peer: object): Promise<void> | undefined {
   return hooksOf(peer).awaitBackup?.()
+}
+
+/** Whether this server is cut off from the majority, and goes on alone. */
+export function islandModeOf(peer: object): IslandMode {
+  return hooksOf(peer).engine?.islandMode() ?? { state: 'connected' }
 }
 
 /** Returns a function that removes the hook again. */

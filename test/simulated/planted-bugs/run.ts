@@ -22,6 +22,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { commitCount } from '../../setup/commit-count.ts'
 import {
+  firstSeedWithBox,
   firstSeedWithHooks,
   firstSeedWithRules,
   firstSeedWithStream,
@@ -139,6 +140,7 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
   }
   if (bug.foundBy !== undefined) return huntByTest(planting, bug, bug.foundBy, control)
   const days = [
+    [bug.box, firstSeedWithBox],
     [bug.hooks, firstSeedWithHooks],
     [bug.stream, firstSeedWithStream],
     [bug.model, firstSeedWithRules],

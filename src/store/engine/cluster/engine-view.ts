@@ -7,6 +7,7 @@ export function engineView(currentRun: () => Run): EngineView {
   return {
     logger: currentRun().options.logger,
     wasRestored: () => currentRun().connectivity.ownRestore !== undefined,
+    islandMode: () => currentRun().ringPeer.islands.mode,
     validatingMembers: () => {
       const { ringPeer } = currentRun()
       const { serving, next } = ringPeer.rings()

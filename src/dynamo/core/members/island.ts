@@ -1,0 +1,10 @@
+/** What an issuer of tickets needs to know of island mode (`dynamo/protocol/access/islands.ts`). */
+import { presencePrefix } from '../room-key.ts'
+
+/** `expired` is a server that is still cut off, and whose replica is too old to decide on access. */
+export type IslandMode =
+  | { readonly state: 'connected' | 'expired'; readonly id?: undefined }
+  | { readonly state: 'island'; readonly id: string }
+
+/** A ticket names its island by a grant for a room, which opens no key, and which every release reads. */
+export const islandGrantPrefix = (id: string): string => `${presencePrefix}@island:${id}`
