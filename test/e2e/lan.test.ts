@@ -16,7 +16,7 @@ async function stepsPassedIn(stories: string): Promise<number | undefined> {
 
 describe.runIf(hasNamespaces)('on a LAN', { timeout: 900_000 }, () => {
   test('peers find each other, also after a power cut', async () => {
-    expect(await stepsPassedIn('answers peers')).toBe(5)
+    expect(await stepsPassedIn('answers peers link-local')).toBe(6)
   })
 
   test('tickets and https pages work without the uplink', { tags: ['long'] }, async () => {

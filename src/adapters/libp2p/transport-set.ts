@@ -128,6 +128,8 @@ export interface LanNeeds {
   readonly peerId: PeerId
   readonly clock: Clock
   readonly logger?: Logger
+  /** The option `listen`, with its wildcards. */
+  readonly listen?: readonly string[]
   /** What this peer listens on, each with its peer id. */
   readonly listening: () => readonly Multiaddr[]
   /** A peer has appeared on the LAN, has moved, or has fallen silent. */

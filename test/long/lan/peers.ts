@@ -8,7 +8,7 @@ import { createKey } from '../../../src/platforms/nodejs/authority.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import type { Shell } from '../../setup/followed-page.ts'
 import { poll } from '../../setup/poll.ts'
-import { guideCommand, guideFile, Machine, passed, printed, run } from './site.ts'
+import { guideCommand, guideFile, Machine, passed, printed, run, shell } from './site.ts'
 
 /** Waits until the box is connected to so many others, and knows no further member. */
 function isLinked(box: Machine, others: number): Promise<void> {
@@ -101,4 +101,16 @@ export async function peersStory(): Promise<void> {
   for (const { output } of [foreign, ...first, ...second])
     assert.doesNotMatch(output, /refused|not let in/)
   passed('a cluster with the same name and another secret has met nobody')
+}
+
+/** Without a DHCP server, each box gives itself an address in 169.254.0.0/16 (RFC 3927). */
+export async function linkLocalStory(): Promise<void> {
+  const files = { 'site.secret': createSecret() }
+  const boxes = ['bow', 'stern'].map(name => new Machine(name, files))
+  for (const [index, box] of boxes.entries()) {
+    shell(`ip -n ${box.name} address add 169.254.${index + 1}.7/16 dev eth0`)
+    box.run(guideCommand('--cluster farm'))
+  }
+  for (const box of boxes) await isLinked(box, 1)
+  passed('boxes with link-local addresses meet without a router')
 }

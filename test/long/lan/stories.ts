@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { answersStory } from './answers.ts'
 import { appStory, pageStory } from './pages.ts'
-import { peersStory, ticketsStory } from './peers.ts'
+import { linkLocalStory, peersStory, ticketsStory } from './peers.ts'
 import { createLan, endPrograms } from './site.ts'
 
 const stories = new Map([
   ['peers', peersStory],
   ['tickets', ticketsStory],
+  ['link-local', linkLocalStory],
   ['answers', answersStory],
   ['page', pageStory],
   ['app', appStory]

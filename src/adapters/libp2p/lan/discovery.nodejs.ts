@@ -3,6 +3,7 @@
  * hint where to dial: the hello decides who is let in.
  */
 import { networkInterfaces } from 'node:os'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { isPrivateText } from '../addresses.ts'
@@ -73,7 +74,7 @@ export class MdnsDiscovery implements LanDiscovery {
       cidr,
       tags: this.#tags,
       clock: this.#needs.clock,
-      listening: this.#needs.listening,
+      listening: () => this.#listeningAt(cidr),
       heard: (peer, addresses) => this.#heard(`${cidr} ${peer}`, peer, addresses),
       failed: error => {
         this.#warn(error.message)
@@ -81,6 +82,18 @@ export class MdnsDiscovery implements LanDiscovery {
         this.#close(cidr)
       }
     })
+  }
+
+  /**
+   * Without a DHCP server, a box has only a link-local address. libp2p leaves those out when it
+   * expands `0.0.0.0`, so the ports are taken from the loopback addresses of that expansion.
+   */
+  #listeningAt(cidr: string): readonly Multiaddr[] {
+    const { listen = [], listening } = this.#needs
+    const [host = ''] = cidr.split('/')
+    const hasWildcard = listen.some(address => address.startsWith('/ip4/0.0.0.0/tcp/'))
+    if (!hasWildcard || !host.startsWith('169.254.')) return listening()
+    return listening().map(own => multiaddr(own.toString().replace('/127.0.0.1/', `/${host}/`)))
   }
 
   #close(cidr: string): void {
