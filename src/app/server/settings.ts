@@ -138,6 +138,11 @@ function islandMsOf(reader: OptionReader, machines: number): number | undefined 
       `islandMs is for a machine that has every key: name at most ${replicas} machines in ` +
         'machines, or in DYNAMESH_MACHINES'
     )
+  if (islandMs !== undefined && replicas === 'all')
+    reader.problem(
+      'ERR_OPTIONS',
+      "islandMs needs a number as peer.replicas: with 'all' there is no majority to be cut off from"
+    )
   return islandMs
 }
 

@@ -177,3 +177,9 @@ test.each([
   const machines = await Promise.all(Array.from({ length }, async () => (await listening()).url))
   expect((await errorOf(() => backEnd({ islandMs, machines }))).message).toContain(words)
 })
+
+test("islandMs is refused with replicas: 'all', where any lost machine would end the lease", async () => {
+  const machines = [(await listening()).url]
+  const starting = () => backEnd({ islandMs: 60_000, machines, peer: { replicas: 'all' } })
+  expect((await errorOf(starting)).message).toContain('islandMs needs a number')
+})
