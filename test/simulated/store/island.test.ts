@@ -3,7 +3,10 @@ import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { islandGrantPrefix } from '../../../src/dynamo/core/members/island.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
-import { allowIslandMode } from '../../../src/store/peer/operations/island-mode.ts'
+import {
+  allowIslandMode,
+  refuseClientsIfExpired
+} from '../../../src/store/peer/operations/island-mode.ts'
 import { guardedCluster, own } from '../authority.ts'
 
 const hourMs = 3_600_000
@@ -76,6 +79,21 @@ test('a clock that is set back after a long stop revives no lease', async () => 
   expect(await stateAfter(1000)).toBe('expired')
 })
 
+test.each([
+  [10_000, true],
+  [70_000, false]
+])('a box that is still starting after %d ms admits a client: %s', async (downMs, isAdmitted) => {
+  const { cluster, box } = await outage()
+  const client = await cluster.client(own('orders'))
+  cluster.crash(box)
+  await cluster.run(downMs)
+  cluster.start(box)
+  await cluster.ask(box, peer => refuseClientsIfExpired(peer, 60_000))
+  cluster.network.want(client, [box])
+  await cluster.run(10_000)
+  expect(cluster.inside(box).gate.clients.has(client)).toBe(isAdmitted)
+})
+
 test('a link that is up too briefly for catching up renews nothing', async () => {
   const { cluster, mode, stateAfter, setUplink } = await outage()
   await cluster.run(30_000)
@@ -126,3 +144,16 @@ test('an outage beyond the grace period of tombstones loses no write and no dele
 test('a server that lacks some partitions never becomes an island', async () => {
   expect(await (await outage(60_000, 4)).stateAfter(20_000)).toBe('connected')
 })
+
+test.each([1, 4])(
+  'one of %d servers can get no lease, and starts without waiting',
+  async servers => {
+    const cluster = await guardedCluster(servers, { partitions: 8 })
+    const [box] = cluster.peers as [PeerId]
+    await cluster.run(2000)
+    const { clock } = cluster.peer(box)
+    const beforeMs = clock.monotonicMs()
+    await cluster.ask(box, peer => allowIslandMode(peer, hourMs))
+    expect(clock.monotonicMs() - beforeMs).toBeLessThan(1000)
+  }
+)

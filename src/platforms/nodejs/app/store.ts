@@ -17,7 +17,11 @@ import type { PeerOptions } from '../../../store/api/options.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { endEarlierTickets } from '../../../store/peer/operations/earlier-tickets.ts'
-import { allowIslandMode, type IslandState } from '../../../store/peer/operations/island-mode.ts'
+import {
+  allowIslandMode,
+  refuseClientsIfExpired,
+  type IslandState
+} from '../../../store/peer/operations/island-mode.ts'
 import { Monitor } from '../../../store/peer/operations/monitor.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { startPeer } from '../../../store/peer/service/start.ts'
@@ -118,6 +122,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   let backup: ServerBackup | undefined
   const stop = (): Promise<void> => (backup ?? peer).stop()
   try {
+    if (islandMs !== undefined) await refuseClientsIfExpired(peer, islandMs)
     // These have the peer's private key, and all users' data and names.
     for (const name of [appNames.store, appNames.uploads])
       await chmod(join(folder, name), 0o700).catch(() => undefined)

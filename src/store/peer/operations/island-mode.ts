@@ -31,6 +31,16 @@ const warnings = {
     'some keys. Take a machine out of the cluster.'
 } as const
 
+/**
+ * Covers the time until {@link allowIslandMode}. In an outage, a start waits for the other machines
+ * and for the bucket, while a port of the option `listen` is already open.
+ */
+export async function refuseClientsIfExpired(peer: Peer, leaseMs: number): Promise<void> {
+  const { storage, clock, driver, ringPeer } = runOf(peer)
+  const age = new ReplicaAge(clock, await firstIntact(storage, [replicaAgeKey]), 0)
+  if (age.ms() >= leaseMs) driver.step(() => ringPeer.islands.enter({ state: 'expired' }))
+}
+
 /** Lasts until the peer stops. A server without a lease gets a moment to take its first one. */
 export async function allowIslandMode(peer: Peer, leaseMs: number): Promise<Live<IslandState>> {
   const { storage, clock } = runOf(peer)
@@ -38,8 +48,7 @@ export async function allowIslandMode(peer: Peer, leaseMs: number): Promise<Live
   await lease.save()
   lease.keepChecking()
   const untilMs = clock.monotonicMs() + waitsMs.firstLease
-  while (!lease.isValid && lease.state.snapshot() === 'connected' && clock.monotonicMs() < untilMs)
-    await pause(clock, waitsMs.check)
+  while (lease.isAwaited && clock.monotonicMs() < untilMs) await pause(clock, waitsMs.check)
   return lease.state
 }
 
@@ -69,6 +78,12 @@ class IslandLease {
 
   get isValid(): boolean {
     return this.#isStored && this.#age.ms() + waitsMs.check < this.#leaseMs
+  }
+
+  /** A server that is alone, or lacks some partitions, would wait for a lease in vain. */
+  get isAwaited(): boolean {
+    const canRenew = !this.#isPartial && otherMembers(runOf(this.#peer).ringPeer).length > 0
+    return canRenew && !this.isValid && this.state.snapshot() === 'connected'
   }
 
   keepChecking(): void {
