@@ -1,4 +1,4 @@
-/** Time and chance, as the bindings use them. A simulation brings its own, so a seed decides. */
+/** Time and randomness for the layers above. A simulation brings its own, so a seed decides. */
 
 export interface Surroundings {
   /** Calls `act` after a delay. Returns a function that cancels it. */

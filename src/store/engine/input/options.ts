@@ -72,7 +72,7 @@ export interface CheckedPeerOptions {
   readonly logger: Logger
   /** They are here so that they last through all runs of the peer. */
   readonly hooks: PeerHooks
-  /** The secrets and the zone as the caller wrote them, for `doubts.ts`. */
+  /** The secrets and the zone as the caller wrote them, for `option-warnings.ts`. */
   readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
 }
 
