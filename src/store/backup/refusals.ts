@@ -19,7 +19,11 @@ const advice =
   'another folder.'
 
 export const foreignError = (location: string): StoreError =>
-  locked(`The backup in ${location} belongs to a server that this one has not joined. ${advice}`)
+  locked(
+    `The backup in ${location} belongs to a server that this one has not joined. ${advice} ` +
+      'A server without data needs none of that: start it again when another server answers. If none is ' +
+      'left, start it once with no way to join, such as --join or --lan, and it restores itself.'
+  )
 
 export const olderError = (location: string): StoreError =>
   locked(
