@@ -12,10 +12,10 @@ export const flowOfParameters = (flow: Flow): Flow => (flow === 'input' ? 'argum
 
 /**
  * What no entry exports from these folders is machinery, such as the `ringPeer` of a simulated peer.
- * A program can only pass it on.
+ * A program can only pass it on. The folders before 0.7.0 had no `dynamo/` and no `peer/`.
  */
 const machinery =
-  /\/dist\/(dynamo\/protocol|adapters|simulation|store\/(?!(api|crdt|support|peer\/collections)\/))/
+  /\/dist\/((dynamo\/)?protocol|adapters|simulation|store\/(?!(api|crdt|support|(peer\/)?collections)\/))/
 
 export const isOurs = (symbol: ts.Symbol): boolean =>
   symbol.declarations?.some(
