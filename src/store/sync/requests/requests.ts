@@ -330,6 +330,8 @@ export class Requests {
   #warnOfQuorumGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#run.options
     if (this.#hasWarnedOfQuorumGap || r + w > replicas || isFullyReplicated({ replicas })) return
+    // An island has only one replica, and its log has said so.
+    if (this.#run.protocol.isOnIsland) return
     this.#hasWarnedOfQuorumGap = true
     logger.warn(
       'a read may miss the latest write: r and w together are not more than the number of owners',
