@@ -1,5 +1,5 @@
 /** The lease of a server in island mode, and the tickets that it issues. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { islandGrantPrefix } from '../../../src/dynamo/core/members/island.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
@@ -157,3 +157,24 @@ test.each([1, 4])(
     expect(clock.monotonicMs() - beforeMs).toBeLessThan(1000)
   }
 )
+
+test('a client that misses the notice of the beginning, or of the end, still learns of it', async () => {
+  const { cluster, box, mode, setUplink } = await outage(hourMs)
+  setUplink('unblock')
+  const client = await cluster.client(own('orders'))
+  await cluster.connect(client, box)
+  const { islands } = cluster.inside(client)
+  for (const [how, state, servers] of [
+    ['block', 'island', [box]],
+    ['unblock', 'connected', []]
+  ] as const) {
+    const losing = vi.spyOn(islands, 'receive').mockImplementation(() => {})
+    setUplink(how)
+    expect(await cluster.runUntil(() => mode().state === state)).toBe(true)
+    await cluster.run(6000)
+    expect(losing).toHaveBeenCalled()
+    losing.mockRestore()
+    await cluster.run(20_000)
+    expect([...islands.servers]).toEqual(servers)
+  }
+})

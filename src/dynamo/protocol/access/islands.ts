@@ -13,12 +13,14 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { cutoffGraceMs } from '../../core/limits.ts'
 import { termsOf, type TicketTerms } from '../../core/members/ticket.ts'
 import { islandGrantPrefix, type IslandMode } from '../../core/members/island.ts'
-import { Machine } from '../machine/io.ts'
+import { Machine, Timer } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { islandsSince, type WireVersions } from '../wire/versions.ts'
 import type { Gate, GateParts } from './gate.ts'
 
 const anyIsland = encodeUtf8(islandGrantPrefix(''))
+/** A notice can be lost, and so can that of the end. So an island repeats it, and it expires. */
+const noticeMs = { repeat: 5000, expire: 16_000 } as const
 
 interface IslandsParts extends GateParts {
   readonly gate: Gate
@@ -30,6 +32,10 @@ export class Islands extends Machine<IslandsParts> {
   #mode: IslandMode = { state: 'connected' }
   /** This peer if it is an island, or else the islands that this client is connected to. */
   readonly servers: Set<PeerId> = new Set()
+  readonly #repeat = new Timer(this.io, () => this.#tellAll())
+  readonly #expiry = new Timer(this.io, () => {
+    for (const server of this.servers) this.#note(server, undefined)
+  })
 
   get mode(): IslandMode {
     return this.#mode
@@ -44,7 +50,7 @@ export class Islands extends Machine<IslandsParts> {
     const { gate, self } = this.parts
     this.#mode = mode
     this.#note(self, mode.id)
-    for (const client of gate.clients.keys()) this.#tell(client)
+    this.#tellAll()
     // As after a cutoff, a client has a moment to show a new ticket.
     this.io.at(this.nowMs + (mode.state === 'expired' ? 0 : cutoffGraceMs), () => {
       for (const [client, { terms }] of gate.clients)
@@ -65,13 +71,20 @@ export class Islands extends Machine<IslandsParts> {
     const terms = termsOf(this.parts.membership.record?.ticket)
     if (terms?.role !== 'client') return
     this.#note(from, island)
+    if (island !== undefined) this.#expiry.after(noticeMs.expire)
     if (isOfOtherIsland(terms, island)) this.io.report({ type: 'cut-off', atMs: terms.issuedMs })
   }
 
   #note(server: PeerId, id: string | undefined): void {
+    if (id !== undefined && this.servers.has(server)) return
     if (id === undefined) this.servers.delete(server)
     else this.servers.add(server)
     this.parts.followers.review()
+  }
+
+  #tellAll(): void {
+    for (const client of this.parts.gate.clients.keys()) this.#tell(client)
+    if (this.#mode.state === 'island') this.#repeat.after(noticeMs.repeat)
   }
 
   #tell(client: PeerId): void {
