@@ -1,6 +1,6 @@
 /** Reads the type declarations of built packages with the compiler. */
 import { readFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import ts from 'typescript'
 import { resolved } from './type-flows.ts'
 
@@ -122,7 +122,8 @@ export class Declarations {
       .map(({ fileName }) => fileName)
       .filter(file => file.startsWith(join(folder, 'dist')) && this.#exportsOf(file).has(name))
     const samePlace = join(folder, relative(oldFolder, oldFile))
-    const file = files.includes(samePlace) ? samePlace : files[0]
+    const moved = files.find(file => basename(file) === basename(oldFile))
+    const file = files.includes(samePlace) ? samePlace : (moved ?? files[0])
     return file === undefined ? [] : this.#pairOf(name, oldFile, file)
   }
 
