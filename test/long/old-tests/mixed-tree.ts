@@ -20,6 +20,7 @@ const removedFunctions = {
   'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
     export const backedUp = peer => hooksOf(peer).awaitBackup?.()
     export const setBackupWait = (peer, wait) => void (hooksOf(peer).awaitBackup = wait)`,
+  'src/store/support/surroundings.ts': "export { pause } from './pause.ts'",
   'src/store/api/first-value.ts':
     'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'
 }
