@@ -7,7 +7,8 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { jobSenderPrefix, pauseKey, stuckList } from '../keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
-import { backedUp, holdUpStop } from '../../store/extension/hooks.ts'
+import { backedUp, holdUpStop, hooksOf } from '../../store/extension/hooks.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
 import { Lanes, type Lane, type LanesParts } from '../runtime/lanes.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { followList } from '../actions/follow-list.ts'
@@ -233,6 +234,9 @@ export class Worker {
   }
 
   #tookChange(item: string, found: Found): void {
+    // After a restart with a clock that is behind, new notes must still sort after the queued ones.
+    if (!this.#loaded.has(queueOf(laneOf(item))))
+      hooksOf(this.#parts.peer).noter?.saw(keyBytes(keyOf(item)))
     const dueMs = this.#gathering.dueMsOf(this.#parts.surroundings.monotonicMs())
     if (found.values.every(({ length }) => length <= fresh.bytesMax))
       this.#fresh.set(item, { found, dueMs })

@@ -82,6 +82,10 @@ test(
   }
 )
 
+test('hooks keep their order when a box restarts with its clock behind', long, async () => {
+  expect((await runDay(40_000_016)).problems).toEqual([])
+})
+
 test("back ends that are full of each other's changes go on", long, async () => {
   expect((await runDay(40_000_010)).problems).toEqual([])
 })
