@@ -16,6 +16,8 @@ export interface NoteHead extends ChangeOrigin {
   /** The retention of its line, which is 0 for ever. A collection without a history has none. */
   readonly keepMs: number | undefined
   readonly hasHook: boolean
+  /** The server that took the change in island mode, and so without a majority. */
+  readonly island?: string | undefined
 }
 
 interface StoredHead extends NoteHead {

@@ -13,6 +13,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf } from '../../store/support/text.ts'
+import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import { holderOf } from '../validation/labels.ts'
@@ -82,7 +83,8 @@ export class ChangeNoter implements Noter {
       changeId: digestOf(list, id, written.request),
       source: writerOf(written.request).slice(-8) + replicaOf(written.dot.actor).slice(-8),
       keepMs: history?.keepMs === Infinity ? 0 : history?.keepMs,
-      hasHook: this.hooked?.has(collection) !== false
+      hasHook: this.hooked?.has(collection) !== false,
+      island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
     const parts = encodeNote(head, { before, after })
     const keys = [keyOf(item), ...furtherKeysOf(item, parts[0] as Uint8Array)]

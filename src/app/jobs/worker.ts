@@ -20,7 +20,7 @@ import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
 import { Gathering } from './gathering.ts'
 import { runJob, type JobParts } from './job-run.ts'
-import { furtherKeysOf } from './note.ts'
+import { decodeNote, furtherKeysOf } from './note.ts'
 import { Overflow } from './overflow.ts'
 import { Shards } from './shards.ts'
 import { firstOf, groupOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
@@ -281,28 +281,37 @@ export class Worker {
       (this.#fresh.get(first)?.dueMs ?? -Infinity) - this.#parts.surroundings.monotonicMs()
     if (waitMs > 0) return waitMs
     const { owners } = this.#parts.peer.place(keyOf(first))
-    if (owners.length > 1 || this.#overflow.mayPrecede(first)) await this.#recordUpTo(first)
+    let away: readonly string[] = []
+    if (owners.length > 1 || this.#overflow.mayPrecede(first)) {
+      const up = ownersThatAreUp(this.#parts.peer, queueOf(laneOf(first)))
+      away = owners.filter(owner => !up.includes(owner))
+      if (!(await this.#recordUpTo(first, up.join(), away))) return lookMs
+    }
     if (!items.has(first)) return undefined
     const shown = this.#fresh.take(first)?.found
     if (shown !== undefined && owners.length === 1 && owners[0] === this.#parts.peer.peerId)
       return this.#recordOne(first, shown)
     const read = await this.#read(first)
+    if (awaitsIsland(read, away)) return lookMs
     return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
   }
 
-  /** The feed comes from one server, which may have missed an earlier note. */
-  async #recordUpTo(first: string): Promise<void> {
+  /** The feed comes from one server, which may have missed an earlier note. False if one must wait. */
+  async #recordUpTo(first: string, owners: string, away: readonly string[]): Promise<boolean> {
     const name = laneOf(first)
-    const owners = ownersThatAreUp(this.#parts.peer, queueOf(name)).join()
     const last = this.#recorded.get(name)
     let from: KeyPart | undefined =
       last?.owners === owners ? firstOf([first, last.item]) : `${name}:`
     while (from !== undefined) {
       const read: RangeResult = await this.#range(queueOf(name), { from, to: `${first}!` })
-      for (const entry of read.entries) await this.#recordOne(entry.itemText ?? '', entry)
+      for (const entry of read.entries) {
+        if (awaitsIsland(entry, away)) return false
+        await this.#recordOne(entry.itemText ?? '', entry)
+      }
       from = read.next
     }
     this.#recorded.set(name, { item: first, owners })
+    return true
   }
 
   async #recordOne(item: string, found: Found): Promise<void> {
@@ -366,6 +375,14 @@ export class Worker {
     }
     return this.#pause.isPaused
   }
+}
+
+/**
+ * A returning island hands its notes over in any order, so a majority may lack an earlier one. Only
+ * a read that includes the island finds them all.
+ */
+function awaitsIsland({ values: [bytes] }: Found, away: readonly string[]): boolean {
+  return bytes !== undefined && away.some(owner => owner === decodeNote([bytes]).island)
 }
 
 /** A coordinator that has crashed just after its commit is the only one that has the note. */

@@ -82,7 +82,7 @@ export const batchBugs: readonly PlantedBug[] = [
     breaks: 'a backlog that alternates between two lists takes a round trip for each write',
     file: 'store/engine/driver/protocol.ts',
     find: 'with(owner) >= turnsSince',
-    replace: 'with(owner) >= turnsSince + 1',
+    replace: 'with(owner) < turnsSince',
     foundBy: 'simulated/store/backlog-order.test.ts'
   },
   {

@@ -86,6 +86,10 @@ test('hooks keep their order when a box restarts with its clock behind', long, a
   expect((await runDay(40_000_016)).problems).toEqual([])
 })
 
+test('hooks keep their order while a box has reconnected to only one machine', long, async () => {
+  expect((await runDay(40_000_020)).problems).toEqual([])
+})
+
 test("back ends that are full of each other's changes go on", long, async () => {
   expect((await runDay(40_000_010)).problems).toEqual([])
 })
