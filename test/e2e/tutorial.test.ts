@@ -129,6 +129,19 @@ test('a user removes the photo of another, and the server deletes it', async () 
   await ada.sees('on the server')
 })
 
+test('the server deletes a photo that is replaced, and that of a deleted task', async () => {
+  const stored = (): string[] => globSync('data/uploads/*/tasks*/*', { cwd: app })
+  await ada.add('Paint')
+  await ben.attachPhoto('Paint')
+  await ada.seesPhoto()
+  await ada.attachPhoto('Paint')
+  await poll('only her photo', () => /^data.uploads.ada[^,]+$/.test(stored().join()))
+  await ada.press('Paint', 'Delete')
+  await poll('the delete', () => stored().length === 0)
+  await ben.task('Paint').waitFor({ state: 'detached' })
+  await ada.sees('on the server')
+})
+
 test('an edit of a component is shown without a reload', async () => {
   await ada.page.getByLabel('New task').fill('half a thought')
   const file = join(app, 'page/app.tsx')

@@ -40,6 +40,7 @@ export const model = defineModel({
   },
   private: { account: 'read' },
   // Anybody may sign up, so one account gets a bounded share of the disk. Photos count too.
+  // An app for one firm needs no quota: replace all of this by `space: { foundedMax: 0 }`.
   space: { teamBytesMax: 200_000_000, userBytesMax: 1_000_000, foundedMax: 5 }
 })
 

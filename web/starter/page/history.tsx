@@ -21,6 +21,7 @@ export function History({ task }: { task: string }) {
           <span>
             <b>{line.user ? nameOf(line.user) : `The ${line.sentBy ? 'team' : line.via}`}</b>{' '}
             {deedOf(line)}
+            {line.lacksValues && ' (the history had no space for the details)'}
           </span>
           <small>{new Date(line.at).toLocaleString()}</small>
         </p>

@@ -56,18 +56,21 @@ function Row({ id, task, taker, children }: RowProps) {
 
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
   const take = () => session?.actions.send('take', { team: team.id, id })
+  const remove = () => freePhotoAfter(tasks.delete(id))
+  const removePhoto = () => freePhotoAfter(edit({ photo: null }))
 
   async function attach({ target }: { target: HTMLInputElement }) {
     const file = target.files?.[0]
     target.value = '' // or the same file could not be chosen again
     if (!file || !session || !team.tasks) return
     // Under the name of the list, a photo is open to the same users as its task.
-    await edit({ photo: await session.files.add(team.tasks.list, file) })
+    await freePhotoAfter(edit({ photo: await session.files.add(team.tasks.list, file) }))
   }
 
-  async function removePhoto() {
-    // A delete is final, so it comes after the edit, which may fail.
-    await edit({ photo: null })
+  /** A photo counts for the team's quota until its file is deleted, also if no task shows it. */
+  async function freePhotoAfter(change: Promise<unknown>) {
+    // A delete is final, so it comes after the change, which may fail.
+    await change
     if (!task.photo || !session || !team.tasks) return
     // A teammate can put any reference into a task, also that of a photo in another of your teams.
     if (isFileOf(task.photo, { group: team.tasks.list })) await session.files.delete(task.photo)
@@ -110,7 +113,11 @@ function Row({ id, task, taker, children }: RowProps) {
           <input type='file' accept='image/*' disabled={!session} onChange={attach} />
         </label>
       )}
-      {tasks.can('delete', entry) && <button onClick={() => tasks.delete(id)}>Delete</button>}
+      {tasks.can('delete', entry) && (
+        <button disabled={!session && task.photo !== null} onClick={remove}>
+          Delete
+        </button>
+      )}
       {children}
     </li>
   )
