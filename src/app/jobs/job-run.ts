@@ -133,7 +133,7 @@ async function attempt(parts: JobParts, call: Required<Call>, job: StoredJob): P
       'No attempt has ended. This job may be what crashes the back ends.'
     )
   // A mail must not tell of something that a restored back end would not have.
-  await backedUp(parts.peer)
+  await backedUp(parts.peer, 'background')
   await callApp(parts, call, tools => {
     const definition = parts.jobs.get(author.name)
     if (definition === undefined) throw unknownJob(author.name)

@@ -319,7 +319,7 @@ export class Worker {
     if (bytes === undefined || this.#awaitsCall(item)) return
     const hasHook = await this.#changes.record(item, bytes)
     if (!hasHook) return this.#finish(item, found)
-    const saved = backedUp(this.#parts.peer)
+    const saved = backedUp(this.#parts.peer, 'background')
     if (saved !== undefined) this.#backedUp.set(item, saved)
     this.#lines.remove(laneOf(item), item)
     this.#calls.add(laneOf(item), item)

@@ -7,6 +7,7 @@ import { Alarm } from './alarm.ts'
 import { pieceName, type PieceHead, type Row } from './format.ts'
 import { takeoverShares, timeAfter, type Tip } from './holding.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
+import { UploadBudget } from './upload-budget.ts'
 
 export interface SenderParts {
   readonly sealed: SealedBucket
@@ -25,8 +26,6 @@ export interface SenderParts {
 
 /** What a row costs in memory beside its bytes. */
 const rowOverheadBytes = 256
-/** A quiet time saves up so many requests, with which waiters get their pieces at once. */
-const burstMax = 20
 /** A stop has a few seconds for the last piece, and then abandons the sender. */
 const retryAtStopMs = 250
 export const overdueMs = 10_000
@@ -37,7 +36,8 @@ class Unsent {
   readonly sent = Promise.withResolvers<Tip | undefined>()
   bytes = 0
   sinceMs = Infinity
-  isAwaited = false
+  /** The earliest time at which a waiter wants it sent. */
+  wantedAtMs = Infinity
   mark: PieceHead['mark']
 }
 
@@ -49,11 +49,10 @@ export class Sender {
   readonly ended: Promise<void>
   readonly #parts: SenderParts
   readonly #alarm: Alarm
+  readonly #budget: UploadBudget
   #next = new Unsent()
   #sending: Unsent | undefined
   #sentAtMs: number
-  /** Before this time, another request would be more than one a second on average. */
-  #allowedAtMs = -Infinity
   #state: 'running' | 'stopping' | 'ended' = 'running'
 
   constructor(parts: SenderParts, tip: Tip) {
@@ -61,6 +60,7 @@ export class Sender {
     this.tip = tip
     this.facts = { noted: tip.head.noted, hasBase: tip.head.hasBase }
     this.#alarm = new Alarm(parts.clock)
+    this.#budget = new UploadBudget(Math.min(1000, (parts.times.delayMs * 2) / 3))
     this.#sentAtMs = parts.clock.monotonicMs()
     this.ended = this.#run().finally(() => this.abandon())
   }
@@ -90,9 +90,19 @@ export class Sender {
     this.#wake()
   }
 
-  /** Resolves when the rows so far are sent, or the sender has ended. `undefined` if they are sent. */
-  flush(): Promise<unknown> | undefined {
-    if (this.#next.rows.size > 0) return this.#hurry()
+  /** Awaited pieces are not held back, until the returned function is called. */
+  beginBacklog(): () => void {
+    this.#budget.backlogs++
+    this.#wake()
+    return () => void this.#budget.backlogs--
+  }
+
+  /**
+   * Resolves when the rows so far are sent, or the sender has ended. `undefined` if they are sent.
+   * They may wait `lingerMs` for further rows.
+   */
+  flush(lingerMs = 0): Promise<unknown> | undefined {
+    if (this.#next.rows.size > 0) return this.#hurry(lingerMs)
     return this.#sending?.rows.size === 0 ? undefined : this.#sending?.sent.promise
   }
 
@@ -115,8 +125,9 @@ export class Sender {
     this.#alarm.ring()
   }
 
-  #hurry(): Promise<Tip | undefined> {
-    this.#next.isAwaited = true
+  #hurry(lingerMs = 0): Promise<Tip | undefined> {
+    const wantedAtMs = this.#parts.clock.monotonicMs() + lingerMs
+    this.#next.wantedAtMs = Math.min(this.#next.wantedAtMs, wantedAtMs)
     this.#wake()
     return this.#next.sent.promise
   }
@@ -136,20 +147,19 @@ export class Sender {
 
   #dueMs(): number {
     const { delayMs, takeoverMs } = this.#parts.times
-    const { isAwaited, sinceMs } = this.#next
+    const { wantedAtMs, sinceMs } = this.#next
     const heartbeatMs = this.#sentAtMs + takeoverMs * takeoverShares.heartbeat
-    const wantedMs = isAwaited ? -Infinity : sinceMs + delayMs
-    return Math.min(heartbeatMs, Math.max(wantedMs, this.#allowedAtMs))
+    const readyAtMs = Math.min(wantedAtMs, sinceMs + delayMs)
+    return Math.min(heartbeatMs, Math.max(readyAtMs, this.#budget.allowedAtMs))
   }
 
   /** False if another process has written this piece. */
   async #send(): Promise<boolean> {
-    const { sealed, clock, times } = this.#parts
+    const { sealed, clock } = this.#parts
     const unsent = (this.#sending = this.#next)
     this.#next = new Unsent()
     this.#sentAtMs = clock.monotonicMs()
-    const everyMs = Math.min(1000, (times.delayMs * 2) / 3)
-    this.#allowedAtMs = Math.max(this.#allowedAtMs, this.#sentAtMs - burstMax * everyMs) + everyMs
+    this.#budget.spend(this.#sentAtMs)
     const { id, last, head: before } = this.tip
     const mark = unsent.mark ?? (this.#state === 'stopping' ? 'stopped' : undefined)
     const atMs = timeAfter(before.atMs, clock)

@@ -2,8 +2,8 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../dynamo/core/limits.ts'
 import { isGone } from '../../dynamo/core/members/member-status.ts'
-import { hooksOf } from '../extension/hooks.ts'
-import type { StreamTimes } from '../support/bucket.ts'
+import { hooksOf, type BackupPriority } from '../extension/hooks.ts'
+import { streamTimesDefault, type StreamTimes } from '../support/bucket.ts'
 import { metric } from '../support/prometheus-text.ts'
 import type { BackupStatus } from '../api/backup.ts'
 import type { Peer } from '../api/peer.ts'
@@ -99,7 +99,9 @@ export class BackupStream {
       if (isRestored || !(isOutage(error) || this.#mayYetJoin(error))) throw error
       void this.#claimLater(error)
     }
-    hooksOf(this.#peer).awaitBackup = () => this.backedUp()
+    const hooks = hooksOf(this.#peer)
+    hooks.awaitBackup = priority => this.backedUp(priority)
+    hooks.beginBackupBacklog = () => this.#sender?.beginBacklog()
     this.#run.protocol.serveBackupFlushes(() => this.backedUp())
   }
 
@@ -123,17 +125,19 @@ export class BackupStream {
   }
 
   /** Resolves when the bucket has all commits so far, or counts as away. */
-  async backedUp(): Promise<void> {
-    const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush()
-    if (sent !== undefined) await this.#unlessAway(sent)
+  async backedUp(priority: BackupPriority = 'foreground'): Promise<void> {
+    // A `delayMs` of minutes must not delay each hook by minutes.
+    const lingerMs = priority === 'background' ? streamTimesDefault.delayMs : 0
+    const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush(lingerMs)
+    if (sent !== undefined) await this.#unlessAway(sent, lingerMs)
     // The server that has taken over lacks this work, so it ends here, as in a crash.
     if (this.#hasGivenWay) await new Promise(() => {})
   }
 
-  async #unlessAway(sent: Promise<unknown>): Promise<void> {
+  async #unlessAway(sent: Promise<unknown>, lingerMs = 0): Promise<void> {
     const outcome = await this.#untilAway(
       sent.then(() => true),
-      streamWaitMs
+      lingerMs + streamWaitMs
     )
     if (outcome === undefined) this.#away(this.#slowError(streamWaitMs))
   }

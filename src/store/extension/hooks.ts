@@ -23,8 +23,16 @@ export interface PeerHooks extends WriteCheck, UserLimit {
    * the backup, or at once while the bucket is away. It never rejects, and it never resolves on a
    * server that another one has fenced.
    */
-  awaitBackup?: () => Promise<void>
+  awaitBackup?: (priority?: BackupPriority) => Promise<void>
+  /**
+   * Announces work whose steps each await the backup, one after the other. Until the returned
+   * function is called, the backup holds no awaited segment back for a group commit.
+   */
+  beginBackupBacklog?: () => (() => void) | undefined
 }
+
+/** A user waits for foreground work. Background work takes the segment that is due anyway. */
+export type BackupPriority = 'foreground' | 'background'
 
 /** Returns `undefined` if there is nothing to wait for. The promise never rejects. */
 export type BeforeStop = (options: {
@@ -59,8 +67,8 @@ export function hooksOf(peer: object): PeerHooks {
  * Lets work of which no device keeps a copy, such as an invoice number, wait for the backup.
  * Otherwise a lost machine could give that number again.
  */
-export function backedUp(peer: object): Promise<void> | undefined {
-  return hooksOf(peer).awaitBackup?.()
+export function backedUp(peer: object, priority?: BackupPriority): Promise<void> | undefined {
+  return hooksOf(peer).awaitBackup?.(priority)
 }
 
 /** Whether this server is cut off from the majority, and goes on alone. */

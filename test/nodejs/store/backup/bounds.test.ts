@@ -5,6 +5,7 @@ import { systemClock } from '../../../../src/adapters/system/system-clock.ts'
 import { streamUnsentBytesMax, streamWaitMs } from '../../../../src/dynamo/core/limits.ts'
 import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
 import type { Clock } from '../../../../src/dynamo/ports/clock.ts'
+import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
 import { startPeer as startOn } from '../../../../src/store/peer/service/start.ts'
@@ -42,6 +43,36 @@ test('an edit is there in two seconds, a waiter at once, and many waiters share 
   // The quiet time before has saved up 20.
   expect(requests.filter(request => request === 'create').length).toBeLessThanOrEqual(100 + 20)
   expect([waitsMs.length > 985, Math.max(...waitsMs) <= 1000]).toEqual([true, true])
+})
+
+test('a backlog is not held back, and leaves the others their burst', async () => {
+  const { streamOf, has } = site()
+  const peer = await startPeer()
+  const stream = await streamOf(peer)
+  const endBacklog = hooksOf(peer).beginBackupBacklog?.()
+  // The clock stands still, so a segment that is held back would never be sent.
+  for (let number = 1; number <= 60; number++) {
+    if (number === 50) endBacklog?.()
+    await set(peer, 'a', `number ${number}`)
+    await stream.backedUp()
+    expect(has(`number ${number}`)).toBe(true)
+  }
+})
+
+test.each([1500, 600_000])('background work hurries no segment, with delayMs %i', async delayMs => {
+  const { clock, streamOf, requests, has } = site({ delayMs })
+  const peer = await startPeer()
+  const stream = await streamOf(peer)
+  const waits: Promise<boolean>[] = []
+  for (let number = 0; number < 10; number++) {
+    await set(peer, `key ${number}`, `change ${number}`)
+    waits.push(stream.backedUp('background').then(() => has(`change ${number}`)))
+    await clock.advance(100)
+  }
+  expect(requests).toEqual([])
+  await clock.advance(500)
+  expect(await Promise.all(waits)).not.toContain(false)
+  expect(requests).toEqual(['create'])
 })
 
 test('an idle server only holds its stream, and sends no base', async () => {

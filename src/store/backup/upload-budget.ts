@@ -1,0 +1,37 @@
+/**
+ * Limits the rate of segment uploads with two token buckets, because each request costs money.
+ *
+ * The small bucket makes a group commit: when it is empty, all who wait for the backup share one
+ * segment a second. A backlog, such as a device's offline actions, gains nothing from that, because
+ * each action waits for the one before. So a backlog is limited only by the large bucket, which holds
+ * the requests that quiet times have left unused.
+ */
+
+const burstMax = 20
+/** An hour's requests. That covers a full inbox whose actions each take an invoice number. */
+const backlogBurstMax = 3600
+
+export class UploadBudget {
+  /** How many backlogs are being worked off. */
+  backlogs = 0
+  readonly #intervalMs: number
+  /** When each bucket has its next token. The further that is in the past, the fuller it is. */
+  readonly #tokenAtMs = { small: -Infinity, large: -Infinity }
+
+  /** `intervalMs` is the least average time between two uploads. */
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs
+  }
+
+  get allowedAtMs(): number {
+    const { small, large } = this.#tokenAtMs
+    return this.backlogs > 0 ? large : Math.max(small, large)
+  }
+
+  spend(nowMs: number): void {
+    const afterOne = (tokenAtMs: number, capacity: number): number =>
+      Math.max(tokenAtMs, nowMs - capacity * this.#intervalMs) + this.#intervalMs
+    this.#tokenAtMs.large = afterOne(this.#tokenAtMs.large, backlogBurstMax)
+    if (this.backlogs === 0) this.#tokenAtMs.small = afterOne(this.#tokenAtMs.small, burstMax)
+  }
+}
