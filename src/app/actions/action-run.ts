@@ -26,6 +26,7 @@ import {
 import { Claims } from './claims.ts'
 import { decide } from './deciding.ts'
 import type { InboxValue } from './inbox-value.ts'
+import { dropPayloads } from './payloads.ts'
 import { Steps } from './steps.ts'
 import {
   anyJson,
@@ -53,6 +54,14 @@ export interface RunOptions {
   readonly isNew: boolean
 }
 
+type LeftToAnother = 'answered by another' | 'run by another'
+
+interface Agreement {
+  readonly decision: Decision
+  /** Resolves when the backup has a decision that is to be applied. */
+  readonly inBackup?: Promise<void> | undefined
+}
+
 /** The time of one `apply`, of its last step, and of the requests before and after it. */
 const runnerMsMax = 1.5 * actionStepMsMax
 const abandoned = refused(
@@ -78,6 +87,7 @@ export class ActionRun implements Attempt {
   readonly mayBeForgotten: boolean
   stage: ActionFailure['stage'] = 'store'
   readonly #proposer: Proposer<Decision>
+  #agreement: Promise<Agreement | LeftToAnother> | undefined
   #beganMs = 0
   /** What this attempt has proposed as the runner. */
   #runner: Runner | undefined
@@ -109,14 +119,35 @@ export class ActionRun implements Attempt {
     return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
   }
 
+  get hasBegun(): boolean {
+    return this.#agreement !== undefined
+  }
+
   get subject(): NonNullable<ActionFailure['action']> {
     return { name: this.action.name, user: this.sender.user, id: this.action.id }
   }
 
-  async complete(): Promise<WrittenAnswer | 'answered by another' | 'run by another'> {
+  /** Agrees on the decision ahead of `complete`, which also throws any failure of this call. */
+  async decideAhead(): Promise<void> {
+    this.#agreement ??= this.#agree()
+    await this.#agreement.catch(() => undefined)
+  }
+
+  /** `beforeAnswer` is called when the action has had all its effects. */
+  async complete(beforeAnswer: () => Promise<void>): Promise<WrittenAnswer | LeftToAnother> {
+    const agreement = this.history.applied ?? (await (this.#agreement ??= this.#agree()))
+    if (typeof agreement === 'string') return agreement
+    const answer = await this.#carryOut(agreement)
+    await beforeAnswer()
+    const written = await this.#answer(answer)
+    // The action is done, and what is left of its payloads expires by itself.
+    await dropPayloads(this, agreement.decision).catch(() => undefined)
+    return written
+  }
+
+  async #agree(): Promise<Agreement | LeftToAnother> {
     const { history, parts } = this
     this.#beganMs = parts.surroundings.monotonicMs()
-    if (history.applied !== undefined) return this.#finish(history.applied)
     let own: Decision | undefined
     let wasAgreed = false as boolean
     const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
@@ -127,7 +158,7 @@ export class ActionRun implements Attempt {
     })
     // Its runner may have ended it just now, and a changed page can send it again.
     if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
-    if (decision.refusal !== undefined) return this.#answer({ ...decision, changed: [] })
+    if (decision.refusal !== undefined || decision.isDone === true) return { decision }
     if (decision.runner?.id !== parts.room.id) {
       if (runnerLeftMs(parts, history) > 0 || this.#knows(decision)) return 'run by another'
       this.stage = 'apply'
@@ -135,9 +166,17 @@ export class ActionRun implements Attempt {
     }
     history.other = undefined
     if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
+    return { decision, inBackup: backedUp(parts.peer) }
+  }
+
+  async #carryOut({ decision, inBackup }: Agreement): Promise<StoredAnswer> {
+    const { history } = this
+    if (history.applied !== undefined) return this.#finish(history.applied)
+    if (decision.refusal !== undefined) return { ...decision, changed: [] }
     if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
+    if (decision.isDone === true) return { changed: [] }
     // A mail must not name an invoice that a restored back end would decide anew.
-    await backedUp(parts.peer)
+    await inBackup
     try {
       history.applied = { decision, changed: await this.#apply(decision) }
     } catch (error) {
@@ -204,6 +243,7 @@ export class ActionRun implements Attempt {
       expiresAt: this.expiresAt,
       unrecorded: history.unrecorded,
       results: history.results,
+      largeRecords: history.largeRecords,
       report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
     })
     const { begun, once, update, step, startJob } = steps
@@ -219,7 +259,7 @@ export class ActionRun implements Attempt {
   }
 
   /** The end is agreed first, so that no other back end applies an action that was answered as refused. */
-  async #endRejected(error: StoreError): Promise<WrittenAnswer> {
+  async #endRejected(error: StoreError): Promise<StoredAnswer> {
     const { id } = this.parts.room
     const ended = await this.#proposer.propose(agreed =>
       agreed?.refusal === undefined && agreed?.runner?.id === id
@@ -233,14 +273,14 @@ export class ActionRun implements Attempt {
     return this.#giveUp(ended, refused('abandoned', reason))
   }
 
-  async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<WrittenAnswer> {
+  async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<StoredAnswer> {
     await this.claims.giveUpRights(this.name, decision.claims)
-    return this.#answer({ ...answer, changed: [] })
+    return { ...answer, changed: [] }
   }
 
-  async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<WrittenAnswer> {
+  async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<StoredAnswer> {
     for (const [claim, holder] of decision.releases) await this.claims.release(claim, holder)
-    return this.#answer({ changed })
+    return { changed }
   }
 
   async #hasAnswer(): Promise<boolean> {

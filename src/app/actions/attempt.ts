@@ -42,6 +42,7 @@ export interface History {
   applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
   readonly unrecorded: Map<string, string>
   readonly results: Map<string, KeptResult>
+  readonly largeRecords: Set<string>
 }
 
 export interface Attempt {

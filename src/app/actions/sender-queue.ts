@@ -10,6 +10,7 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { actionsBytesMax } from '../../dynamo/core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
+import { hooksOf } from '../../store/extension/hooks.ts'
 import { pause } from '../../store/support/pause.ts'
 import { begunList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
@@ -40,6 +41,8 @@ interface Copy {
 const batchMax = 32
 /** How often a back end looks at a device that it leaves to another, or that is paused. */
 const lookMs = 3000
+/** How long an answer waits for the next action's decision, to share its backup segment. */
+const lingerMs = 250
 const backoff = { firstMs: 200, longestMs: 30_000 }
 
 export class SenderQueue {
@@ -150,7 +153,7 @@ export class SenderQueue {
   }
 
   async #turn(turn: Turn): Promise<void> {
-    const { surroundings, stopping } = this.#parts
+    const { peer, surroundings, stopping } = this.#parts
     if (stopping.aborted) return
     this.#running = undefined
     const waiting = this.waiting()
@@ -169,8 +172,10 @@ export class SenderQueue {
     for (const id of answers.keys()) await this.#noteAnswer(id)
     const stalledMs = surroundings.monotonicMs() - this.stalledSinceMs
     this.#hasTakenOver ||= !isPaused && first?.id === this.waiting()[0]?.id && stalledMs >= lookMs
-    if (!isPaused && this.#isMine() && this.#runnerLeftMs() === 0)
-      await this.#runBatch(turn, new Set(ids), isNew, early)
+    if (!isPaused && this.#isMine() && this.#runnerLeftMs() === 0) {
+      const endBacklog = ids.length > 1 ? hooksOf(peer).beginBackupBacklog?.() : undefined
+      await this.#runBatch(turn, new Set(ids), isNew, early).finally(endBacklog)
+    }
     await this.#deleteCopies()
   }
 
@@ -185,12 +190,13 @@ export class SenderQueue {
     const runOf = (action: StoredAction | undefined): ActionRun | undefined =>
       action && unanswered.has(action.id) ? this.#runOf(action, isNew) : undefined
     let next = early !== undefined && early.action === batch[0] ? early : runOf(batch[0])
-    for (let at = 1; next !== undefined && !this.#parts.stopping.aborted; at++) {
+    for (let at = 1; next !== undefined; at++) {
       const run = next
-      if (!turn.takes(this.#nameOf(run.action))) return
+      if (!run.hasBegun && !this.#mayBegin(turn, run)) return
       next = runOf(batch[at])
       this.#running = run
-      const outcome = await run.complete()
+      // After a crash each answer comes first, because the next `decide` may have been the cause.
+      const outcome = await this.#complete(turn, run, isNew ? next : undefined)
       this.#running = undefined
       if (outcome === 'run by another') return void (this.failures = 0)
       if (typeof outcome === 'object') this.#parts.answered(this.#sender, run.action.id, outcome)
@@ -201,13 +207,45 @@ export class SenderQueue {
     }
   }
 
+  #mayBegin(turn: Turn, { action }: ActionRun): boolean {
+    return !this.#parts.stopping.aborted && turn.takes(this.#nameOf(action))
+  }
+
+  /**
+   * Group commit: the answer of `run` waits until the backup has its steps, and the `apply` of `next`
+   * until the backup has its decision. So `next` is decided first, and one segment serves both. It
+   * sees all effects of `run`, and is applied only after that answer.
+   */
+  async #complete(
+    turn: Turn,
+    run: ActionRun,
+    next: ActionRun | undefined
+  ): ReturnType<ActionRun['complete']> {
+    const { peer, surroundings } = this.#parts
+    let deciding: Promise<void> | undefined
+    try {
+      return await run.complete(async () => {
+        const hasBackup = hooksOf(peer).awaitBackup !== undefined
+        if (!hasBackup || next === undefined || !this.#mayBegin(turn, next)) return
+        const decided = new AbortController()
+        deciding = next.decideAhead().then(() => decided.abort())
+        await pause(surroundings, lingerMs, decided.signal)
+      })
+    } catch (error) {
+      // The next attempt must not call `decide` beside this one.
+      await deciding
+      throw error
+    }
+  }
+
   #runOf(action: StoredAction, isNew: boolean): ActionRun {
     const history = this.#histories.get(action.id) ?? {
       failures: 0,
       decideFailures: 0,
       unknown: this.#unknown,
       unrecorded: new Map(),
-      results: new Map()
+      results: new Map(),
+      largeRecords: new Set<string>()
     }
     this.#histories.set(action.id, history)
     const options = { sender: this.#sender, action, inbox: this.#inbox, history, isNew }

@@ -36,6 +36,9 @@ export interface StepRecord {
 /** `exact` is longer than the JSON of the same value, and both must fit into one stored value. */
 const exactBytesMax = 2 * stepBytesMax
 
+/** Says only that the step has ended. */
+export const recordWithoutResult: string = JSON.stringify({ exact: ['lost'] satisfies Exact })
+
 export function recordOf(result: unknown): StepRecord {
   let json: string | undefined
   try {

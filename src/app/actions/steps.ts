@@ -5,14 +5,14 @@ import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
 import { stepKey } from '../keys/action-keys.ts'
-import { textOf, utf8 } from '../../store/support/text.ts'
+import { textOf, utf8, utf8Bytes } from '../../store/support/text.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
 import { jobHooksOf, type StartingJobs } from './job-starts.ts'
 import { KeptResult } from './kept-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
-import type { StoredAnswer } from './stored.ts'
+import { keptPayloadBytesMax, type StoredAnswer } from './stored.ts'
 
 interface EndedStep {
   readonly record: string
@@ -28,6 +28,8 @@ export interface StepsOptions {
   readonly unrecorded: Map<string, string>
   /** The results that their records do not have whole, by key. They serve later runs here. */
   readonly results: Map<string, KeptResult>
+  /** Collects the keys of the records whose results are dropped after the answer. */
+  readonly largeRecords?: Set<string>
   readonly report: (error: unknown) => void
 }
 
@@ -129,6 +131,7 @@ export class Steps {
       await peer.put(key, context, record, { ...write, expiresAt, signal })
     }
     unrecorded.delete(key)
+    if (utf8Bytes(record) > keptPayloadBytesMax) this.#options.largeRecords?.add(key)
     if (ended !== undefined) return ended.result
     const kept = results.get(key)
     return kept?.isTrueFor(record) ? kept.result : resultOf(record, () => this.#lacks(name))

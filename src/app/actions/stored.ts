@@ -57,6 +57,11 @@ export interface Accepted {
   /** Is set once an operator has given the action up. */
   readonly isAbandoned?: true
   /**
+   * Is set when the plan has been dropped after the answer (`payloads.ts`). The name is then empty,
+   * so that a back end of 0.6.0 does not apply the action without its plan.
+   */
+  readonly isDone?: true
+  /**
    * A changed page can send an id again when its records have expired. The entries that remember its
    * first steps must not skip the new ones, so an action that is far from its date gets other ids
    * for its steps. Its name then stands here, so that a back end of 0.3.0 leaves it alone.
@@ -84,6 +89,8 @@ export interface StoredAnswer {
 export const anyJson: Codec<unknown> = json<unknown>()
 export const nameLengthMax = 100
 export const retriesMax = 8
+/** A smaller plan or step result is not worth the requests that would drop it. */
+export const keptPayloadBytesMax = 1024
 /** A code of its own would break the apps that switch over all codes, so pages know it by its text. */
 export const lostReason =
   'The server was restored from a backup, and has lost this request. It may be partly done.'

@@ -38,7 +38,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'apply-does-not-wait-for-the-bucket',
     breaks: 'an action that has sent its mail is decided anew',
     file: 'app/actions/action-run.ts',
-    find: 'await backedUp(parts.peer)',
+    find: 'await inBackup',
     replace: '',
     foundBy: 'simulated/app/rules/backed-up.test.ts'
   },
@@ -49,6 +49,22 @@ export const restoreBugs: readonly PlantedBug[] = [
     find: 'await backedUp(peer)',
     replace: '',
     foundBy: 'simulated/app/rules/backed-up.test.ts'
+  },
+  {
+    name: 'decision-ahead-trusts-an-earlier-segment',
+    breaks: 'an action with a slow decide sends its mail before the bucket has its decision',
+    file: 'app/actions/action-run.ts',
+    find: 'await this.#agreement.catch(() => undefined)',
+    replace: 'Object.assign(await this.#agreement, { inBackup: undefined })',
+    foundBy: 'simulated/app/rules/backed-up.test.ts'
+  },
+  {
+    name: 'done-action-is-not-recognised',
+    breaks: 'an action whose plan was dropped gets no answer after a restore',
+    file: 'app/actions/action-run.ts',
+    find: 'if (decision.isDone === true) return { changed: [] }',
+    replace: '',
+    foundBy: 'simulated/app/rules/keeping.test.ts'
   },
   {
     name: 'spare-copies-are-not-checked',

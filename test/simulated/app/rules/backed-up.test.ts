@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { defineAction } from '../../../../src/app/actions/definition.ts'
 import { agreeIn } from '../../../../src/app/agree/agree.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
+import { pause } from '../../../../src/store/support/pause.ts'
 import { Stage, type Process } from './stage.ts'
 
 async function started() {
@@ -54,4 +55,69 @@ test('an action is applied after one piece, and answered after the next', async 
   expect(told).toEqual(['mail'])
   await sendPiece()
   expect(told).toEqual(['mail', 'answer'])
+})
+
+/** Ben has sent three actions before a back end runs. `news` tells what has happened since its last call. */
+async function backlog(decideMs: (number: number) => number = () => 0) {
+  const { stage, process, sendPiece } = await started()
+  const told: string[] = []
+  const backlogs = { open: 0 }
+  hooksOf(process.peer).beginBackupBacklog = () => {
+    backlogs.open++
+    return () => void backlogs.open--
+  }
+  stage.addDevice('ben', [], async (_process, actions) => {
+    for (const number of [1, 2, 3])
+      void actions
+        .answer(await actions.send('mail', number))
+        .then(() => told.push(`answer ${number}`))
+  })
+  await stage.cluster.run(8000)
+  const mail = defineAction({
+    input: z.number(),
+    decide: async number => {
+      await pause(process.surroundings, decideMs(number))
+      told.push(`decision ${number}`)
+      return number
+    },
+    apply: number => void told.push(`mail ${number}`)
+  })
+  const backEnd = stage.serve(process, { mail })
+  await stage.cluster.run(2000)
+  return { stage, backEnd, backlogs, sendPiece, news: () => told.splice(0).toSorted() }
+}
+
+test('an answer shares its segment with the decision of the next action', async () => {
+  const { sendPiece, news, backlogs } = await backlog()
+  expect([news(), backlogs.open]).toEqual([['decision 1'], 1])
+  for (const expected of [
+    ['decision 2', 'mail 1'],
+    ['answer 1', 'decision 3', 'mail 2'],
+    ['answer 2', 'mail 3'],
+    ['answer 3']
+  ]) {
+    await sendPiece()
+    expect(news()).toEqual(expected)
+  }
+  expect(backlogs.open).toBe(0)
+})
+
+test('a slow decision holds up no earlier answer, and waits for a segment of its own', async () => {
+  const { stage, sendPiece, news } = await backlog(number => (number === 2 ? 5000 : 0))
+  await sendPiece()
+  await sendPiece()
+  expect(news()).toEqual(['answer 1', 'decision 1', 'mail 1'])
+  await stage.cluster.run(6000)
+  expect(news()).toEqual(['decision 2'])
+  await sendPiece()
+  expect(news()).toEqual(['decision 3', 'mail 2'])
+})
+
+test('a back end that stops completes the action that it has decided ahead, and no other', async () => {
+  const { backEnd, sendPiece, news } = await backlog()
+  await sendPiece()
+  expect(news()).toContain('decision 2')
+  void backEnd.stop()
+  for (let count = 0; count < 3; count++) await sendPiece()
+  expect(news()).toEqual(['answer 1', 'answer 2', 'mail 2'])
 })

@@ -9,7 +9,8 @@ import {
   decisionKey,
   inboxGroupOf,
   inboxList,
-  senderOf
+  senderOf,
+  stepKey
 } from '../../../../src/app/keys/action-keys.ts'
 import { addOne, countsOf, dayMs, doing, openShop } from './shop.ts'
 import type { Process } from './stage.ts'
@@ -217,4 +218,32 @@ test('a changed page gets no more answers kept than an inbox has room for', asyn
   serve(() => ({ like: doing(() => undefined) }))
   await cluster.run(20_000)
   expect([(await answers()).length, stage.failures]).toEqual([3, []])
+})
+
+test('an answered action keeps no large plan or step result, and never runs without them', async () => {
+  const { cluster, device, serve, send, onServer, answers, writeInbox } = await paying()
+  const sender = senderOf('ada', device)
+  const steps: string[] = []
+  const print = defineAction({
+    input: z.unknown(),
+    decide: () => 'x'.repeat(50_000),
+    apply: async (document, { step, once }) => {
+      steps.push(once('render').requestId)
+      await step('render', () => document)
+    }
+  })
+  serve(() => ({ print }))
+  const id = await send('print')
+  await cluster.run(30_000)
+  for (const key of [decisionKey(`${sender}:${id}`), stepKey(`${sender}:${id}`, steps.join())]) {
+    const { values } = await onServer(peer => peer.get(key))
+    expect(values.map(({ length }) => length < 500)).toEqual([true])
+  }
+
+  // The backups of several servers may have the decision, and lack the answer.
+  await onServer(peer => peer.deleteList(answersList(sender)))
+  await writeInbox([{ id, name: 'print' }])
+  await cluster.run(10_000)
+  expect((await answers()).map(({ texts }) => texts)).toEqual([['{"changed":[]}']])
+  expect(steps).toHaveLength(1)
 })

@@ -1,0 +1,29 @@
+/**
+ * Drops the large plan and step results of an answered action. Its records stay for 60 days and count
+ * in no quota, so a user who sends documents by actions could otherwise store any amount.
+ *
+ * The records themselves must stay: they keep a stalled back end from running the action again.
+ */
+import { majorityOf, Proposer } from '../agree/paxos.ts'
+import { decisionKey } from '../keys/action-keys.ts'
+import type { Attempt } from './attempt.ts'
+import { recordWithoutResult } from './step-record.ts'
+import { anyJson, keptPayloadBytesMax, type Decision } from './stored.ts'
+
+/** Call it only when a majority has the answer. */
+export async function dropPayloads(attempt: Attempt, decision: Decision): Promise<void> {
+  const { parts, name, history, expiresAt } = attempt
+  const { peer, signal } = parts
+  if (decision.refusal !== undefined) return
+  if (anyJson.encode(decision.plan ?? null).length > keptPayloadBytesMax)
+    await new Proposer<Decision>(parts, decisionKey(name), expiresAt).propose(withoutPlan)
+  const { read, write } = majorityOf(peer)
+  for (const key of history.largeRecords)
+    await peer.update(key, () => recordWithoutResult, { ...read, ...write, expiresAt, signal })
+}
+
+function withoutPlan(decision: Decision | undefined): Decision | undefined {
+  if (decision === undefined || decision.refusal !== undefined) return decision
+  const { plan: _plan, salted: _salted, ...rest } = decision
+  return { ...rest, name: '', isDone: true }
+}
