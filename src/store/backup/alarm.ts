@@ -1,4 +1,4 @@
-/** The sleep of one loop, which others can end early. */
+/** An interruptible sleep for one loop, like a condition variable with a timeout. */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import { within } from '../engine/runtime/wait.ts'
 

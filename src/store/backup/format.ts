@@ -1,4 +1,7 @@
-/** The names and the bytes of a stream's objects. `README.md` explains them. */
+/**
+ * The stored format of a stream: the names and the bytes of its objects (`README.md`). In stored
+ * names, a segment is a "piece", and a snapshot is a "base".
+ */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { revocationKey } from '../../dynamo/protocol/access/revocations.ts'
 import { prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
@@ -22,40 +25,40 @@ export const rowKinds = {
   value: toMapKey(prefixes.value)
 } as const
 
-export interface PieceHead {
-  /** The piece has all commits up to this time. */
+export interface SegmentHead {
+  /** The segment has all commits up to this time. */
   readonly atMs: number
-  /** The id of the peer that holds the stream, and what tells its folder from a copy. */
+  /** The id of the peer that holds the lease, and what tells its folder from a copy. */
   readonly holder: string
   readonly place: string
   readonly takeoverMs: number
-  /** The holder's storage has this number in its note, so a storage with a lower one is older. */
+  /** The holder's storage has this number in its checkpoint, so a storage with a lower one is older. */
   readonly noted: number
-  /** True once the stream has had a base. */
+  /** True once the stream has had a snapshot. */
   readonly hasBase: boolean
   /**
-   * - `resumed`: commits before this piece may be in no piece.
+   * - `resumed`: commits before this segment may be in no segment.
    * - `late`: the same, also after `stopped`, because the server has run without the bucket.
-   * - `replaced`: other data begin here, which do not follow from the earlier pieces.
-   * - `stopped`: the holder has sent all, and has let go.
+   * - `replaced`: other data begin here, which do not follow from the earlier segments.
+   * - `stopped`: the holder has sent all, and has released the lease.
    * - `retired`: another stream has all that this one has.
    */
   readonly mark?: 'resumed' | 'late' | 'replaced' | 'stopped' | 'retired' | undefined
 }
 
-export interface Piece extends PieceHead {
+export interface Segment extends SegmentHead {
   readonly number: number
   readonly rows: readonly Row[]
 }
 
-/** The pieces in one object. */
+/** The segments in one object. */
 export interface Span {
   readonly first: number
   readonly last: number
 }
 
-/** The storage was read after the piece `from` and before the piece `until`, whose time is `atMs`. */
-export interface Base {
+/** The storage was read after the segment `from` and before the segment `until`, whose time is `atMs`. */
+export interface Snapshot {
   readonly from: number
   readonly until: number
   readonly atMs: number
@@ -69,19 +72,19 @@ export const names = {
   streams: 'streams/',
   /** Is written only to learn the bucket's time. */
   clock: 'streams/clock',
-  pieces: (stream: number, { first, last }: Span): string =>
+  segments: (stream: number, { first, last }: Span): string =>
     `streams/${stream}/pieces-${padded(first)}-${padded(last)}`,
-  /** The blocks of a base from this one on. */
+  /** The blocks of a snapshot from this one on. */
   blocks: (stream: number, from: number, block: number): string =>
     `streams/${stream}/blocks-${padded(from)}-${block}`,
-  /** Is written last, and says that a base is whole. */
-  base: (stream: number, { from, until, atMs, blocks }: Base): string =>
+  /** Is written last, and says that a snapshot is whole. */
+  snapshot: (stream: number, { from, until, atMs, blocks }: Snapshot): string =>
     `streams/${stream}/base-${padded(from)}-${until}-${atMs}-${blocks}`,
   files: (stream: number): string => `files/${stream}/`
 } as const
 
-export const pieceName = (stream: number, number: number): string =>
-  names.pieces(stream, { first: number, last: number })
+export const segmentName = (stream: number, number: number): string =>
+  names.segments(stream, { first: number, last: number })
 
 /** Each frame follows its length, in 4 bytes. So two lists of frames are joined as they are. */
 export function joinFrames(frames: readonly Uint8Array[]): Uint8Array {
@@ -108,7 +111,7 @@ export function framesIn(bytes: Uint8Array): readonly Uint8Array[] {
 export const toJson = (value: object): Uint8Array => utf8(JSON.stringify(value))
 export const fromJson = (bytes: Uint8Array): unknown => JSON.parse(textOf(bytes) ?? '')
 
-/** A piece, or a block of a base, whose head is empty. */
+/** A segment, or a block of a snapshot, whose head is empty. */
 export function encodeRows(head: object, rows: Iterable<Row>): Uint8Array {
   const frames = [toJson(head)]
   for (const [key, value] of rows) frames.push(fromMapKey(key), value)

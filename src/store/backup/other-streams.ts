@@ -1,32 +1,35 @@
-/** A restore merges all streams, so a server's backup is not "ok" while another stream is broken. */
+/**
+ * Verifies the streams of the other servers. A restore merges all streams, so a server's backup is
+ * not "ok" while another stream is broken.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { names } from './format.ts'
-import type { Claimant } from './holding.ts'
-import { hasPieces, lastPieceOf, type Listed } from './listing.ts'
+import type { LeaseCandidate } from './lease.ts'
+import { hasSegments, lastSegmentOf, type ListedStream } from './listing.ts'
 
-/** As far as names can tell. Only its writer knows how many objects the blocks of a base have filled. */
-function looksWhole(stream: Listed): boolean {
-  const base = stream.bases.at(-1)
-  if (base === undefined) return false
-  const blocks = stream.blocks.filter(({ from }) => from === base.from)
+/** As far as names can tell. Only its writer knows how many objects the blocks of a snapshot have filled. */
+function looksWhole(stream: ListedStream): boolean {
+  const snapshot = stream.snapshots.at(-1)
+  if (snapshot === undefined) return false
+  const blocks = stream.blocks.filter(({ from }) => from === snapshot.from)
   return (
-    blocks.some(({ name }) => name === names.blocks(stream.id, base.from, 0)) &&
-    [base, ...blocks].every(({ isUnreadable }) => isUnreadable !== true) &&
-    hasPieces(stream, { first: base.from + 1, last: lastPieceOf(stream) })
+    blocks.some(({ name }) => name === names.blocks(stream.id, snapshot.from, 0)) &&
+    [snapshot, ...blocks].every(({ isUnreadable }) => isUnreadable !== true) &&
+    hasSegments(stream, { first: snapshot.from + 1, last: lastSegmentOf(stream) })
   )
 }
 
 /** What would stop a restore of these streams, which this server does not write. */
 export async function damageIn(
-  { sealed, self }: Claimant,
-  others: readonly Listed[]
+  { sealed, self }: LeaseCandidate,
+  others: readonly ListedStream[]
 ): Promise<StoreError | undefined> {
   for (const listed of others.filter(stream => !looksWhole(stream))) {
     const head = await sealed.lastHead(listed)
     // A stream that this server has taken over is about to be retired.
     if (head?.mark === 'retired' || head?.hasBase === false || head?.holder === self.holder)
       continue
-    // A listing can miss the pieces that are merged while it runs.
+    // A listing can miss the segments that are merged while it runs.
     const again = (await sealed.streams()).find(({ id }) => id === listed.id)
     if (again !== undefined && !looksWhole(again))
       return new StoreError(

@@ -1,7 +1,8 @@
-/** A start or a stop that has to wait says for what. */
+/** Logs progress while a start or a stop waits for the bucket. */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
-const [firstMs, everyMs] = [5000, 15_000]
+const firstMs = 5000
+const everyMs = 15_000
 
 /** Logs `describe()` for as long as the work lasts. Quick work logs nothing. */
 export async function withProgress<Result>(

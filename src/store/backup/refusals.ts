@@ -1,5 +1,5 @@
 /**
- * Why a server may not write a backup. A refused folder can have changes that never reached the
+ * The errors of a server that gets no lease. Its folder can have changes that never reached the
  * bucket, so no advice here gives up either side.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'

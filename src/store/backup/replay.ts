@@ -1,7 +1,10 @@
-/** The rows of one stream as they were at one moment: a base, with the pieces after it on top. */
+/**
+ * Log replay for one stream: its last snapshot before the restore point, with the later segments
+ * applied. The segments are read first, so that the snapshot can be streamed.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { names, pieceName, rowKinds, type Base, type Piece, type Row } from './format.ts'
-import { lastPieceOf, spanWith, type Listed } from './listing.ts'
+import { names, segmentName, rowKinds, type Snapshot, type Segment, type Row } from './format.ts'
+import { lastSegmentOf, spanWith, type ListedStream } from './listing.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
 
 /** What a replay needs of a `Map`. Its rows may come in any order. */
@@ -12,9 +15,9 @@ export interface RowMap extends Iterable<Row> {
   clear(): void
 }
 
-export interface Reading {
+export interface RestoreOptions {
   readonly sealed: SealedBucket
-  /** Where the rows of the pieces wait for their base. @default a `Map` */
+  /** Where the rows of the segments wait for their snapshot. @default a `Map` */
   readonly newRowMap?: (() => RowMap) | undefined
   /** @default the last moment */
   readonly atMs?: number | undefined
@@ -29,106 +32,110 @@ export interface Reading {
 
 export const timeText = (ms: number): string => new Date(ms).toISOString()
 
-export function mustGoOn({ signal }: Reading): void {
+export function throwIfAborted({ signal }: RestoreOptions): void {
   if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Interrupted.')
 }
 
 /** An object that cannot be read may be intact, and skipping it would lose its data. */
-export const mendFirst =
+export const fixCauseFirst =
   'If a warning has named a cause, such as a permission, mend that and try again.'
 
 /** Throws `ERR_BACKUP_CORRUPT`, unless the operator has accepted the gap. */
-export function damage({ sealed, skipsDamage, gap }: Reading, what: string, goodMs?: number): void {
+export function damage(
+  { sealed, skipsDamage, gap }: RestoreOptions,
+  what: string,
+  goodMs?: number
+): void {
   const fact = `${what} is damaged or missing in ${sealed.bucket.location}.`
   if (skipsDamage === true) return gap(`${fact} It was left out.`)
   const earlier =
     goodMs === undefined ? '' : ` --at ${timeText(goodMs)} for a moment before it, or with`
   throw new StoreError(
     'ERR_BACKUP_CORRUPT',
-    `${fact} ${mendFirst} If the server still has its folder, restart it, and it sends a new copy. Otherwise ` +
+    `${fact} ${fixCauseFirst} If the server still has its folder, restart it, and it sends a new copy. Otherwise ` +
       `run "dynamesh restore" with${earlier} --at now --skip-damaged for all that can be read.`
   )
 }
 
 export class Replay {
-  /** The last piece that was read. */
-  reached: Pick<Piece, 'atMs' | 'mark'> | undefined
+  /** The last segment that was read. */
+  reached: Pick<Segment, 'atMs' | 'mark'> | undefined
   /** From this time on, something may be missing. */
   gapAtMs = Infinity
-  readonly #reading: Reading
-  readonly #base: Base
-  /** The last version of each row in the pieces. */
+  readonly #options: RestoreOptions
+  readonly #snapshot: Snapshot
+  /** The last version of each row in the segments. */
   readonly #changed: RowMap
-  /** The large values of the base's current record. */
+  /** The large values of the snapshot's current record. */
   readonly #values = new Map<string, Uint8Array>()
-  #stream: Listed
+  #stream: ListedStream
   #number: number
 
-  constructor(reading: Reading, stream: Listed, base: Base) {
+  constructor(options: RestoreOptions, stream: ListedStream, snapshot: Snapshot) {
     const gap = (message: string): void => {
       this.gapAtMs = Math.min(this.gapAtMs, this.reached?.atMs ?? 0)
-      reading.gap(message)
+      options.gap(message)
     }
-    this.#reading = { ...reading, gap }
-    this.#changed = reading.newRowMap?.() ?? new Map()
+    this.#options = { ...options, gap }
+    this.#changed = options.newRowMap?.() ?? new Map()
     this.#stream = stream
-    this.#base = base
-    this.#number = base.from
+    this.#snapshot = snapshot
+    this.#number = snapshot.from
   }
 
   get id(): number {
     return this.#stream.id
   }
 
-  async readPieces(): Promise<void> {
-    const { sealed } = this.#reading
-    const last = lastPieceOf(this.#stream)
+  async readSegments(): Promise<void> {
+    const { sealed } = this.#options
+    const last = lastSegmentOf(this.#stream)
     for (let listedAt = -1; this.#number < last;) {
-      mustGoOn(this.#reading)
+      throwIfAborted(this.#options)
       const outcome = await this.#readObject()
       if (outcome === 'reached') return
-      if (listedAt === this.#number) this.#skipPiece()
+      if (listedAt === this.#number) this.#skipSegment()
       else if (outcome === 'unreadable') {
-        // The server may have merged this piece into another object a moment ago.
+        // The server may have merged this segment into another object a moment ago.
         listedAt = this.#number
         this.#stream = (await sealed.streams()).find(({ id }) => id === this.id) ?? this.#stream
       }
     }
   }
 
-  /** Reads on in the object that has the next piece, until the wanted moment is reached. */
+  /** Reads on in the object that has the next segment, until the wanted moment is reached. */
   async #readObject(): Promise<'read' | 'reached' | 'unreadable'> {
-    const { sealed, atMs = Infinity } = this.#reading
+    const { sealed, atMs = Infinity } = this.#options
     const span = spanWith(this.#stream, this.#number + 1)
     if (span === undefined) return 'unreadable'
-    for await (const piece of sealed.pieces(this.id, span, this.#number + 1)) {
-      if (piece === undefined) return 'unreadable'
-      const isAfterBase = piece.number > this.#base.until
-      if (isAfterBase && piece.atMs > atMs) this.#tellOfSilence(piece, atMs)
-      if (isAfterBase && (piece.atMs > atMs || !this.#follows(piece))) return 'reached'
-      // A view would keep the whole piece in memory.
-      for (const [key, value] of piece.rows) this.#changed.set(key, new Uint8Array(value))
-      this.#number = piece.number
-      this.reached = { atMs: piece.atMs, mark: piece.mark }
-      if (piece.atMs === atMs) return 'reached'
+    for await (const segment of sealed.segments(this.id, span, this.#number + 1)) {
+      if (segment === undefined) return 'unreadable'
+      const isAfterSnapshot = segment.number > this.#snapshot.until
+      if (isAfterSnapshot && segment.atMs > atMs) this.#reportSilence(segment, atMs)
+      if (isAfterSnapshot && (segment.atMs > atMs || !this.#follows(segment))) return 'reached'
+      // A view would keep the whole segment in memory.
+      for (const [key, value] of segment.rows) this.#changed.set(key, new Uint8Array(value))
+      this.#number = segment.number
+      this.reached = { atMs: segment.atMs, mark: segment.mark }
+      if (segment.atMs === atMs) return 'reached'
     }
     return 'read'
   }
 
-  /** The wanted moment may lie in a time in which the server took writes, and sent no piece. */
-  #tellOfSilence(next: Piece, wantedMs: number): void {
-    const { atMs, mark } = this.reached ?? { ...this.#base, mark: undefined }
+  /** The wanted moment may lie in a time in which the server took writes, and sent no segment. */
+  #reportSilence(next: Segment, wantedMs: number): void {
+    const { atMs, mark } = this.reached ?? { ...this.#snapshot, mark: undefined }
     if (next.mark === 'late' || (mark !== 'stopped' && wantedMs - atMs > next.takeoverMs))
-      this.#reading.gap(
+      this.#options.gap(
         `The backup has no moment between ${timeText(atMs)} and ${timeText(next.atMs)}: the server ` +
           'was down, or ran without the backup. This is the moment before, so the changes of that ' +
           'time are missing.'
       )
   }
 
-  #follows({ mark, atMs }: Piece): boolean {
-    const { gap } = this.#reading
-    const before = this.reached ?? { ...this.#base, mark: undefined }
+  #follows({ mark, atMs }: Segment): boolean {
+    const { gap } = this.#options
+    const before = this.reached ?? { ...this.#snapshot, mark: undefined }
     if (mark === 'replaced')
       gap(
         `A server began with other data at ${timeText(atMs)}, and had not sent all of them. This is ` +
@@ -142,18 +149,18 @@ export class Replay {
     return mark !== 'replaced'
   }
 
-  #skipPiece(): void {
+  #skipSegment(): void {
     const next = this.#number + 1
     const span = spanWith(this.#stream, next)
-    const goodMs = next > this.#base.until ? this.reached?.atMs : this.#earlierMs()
-    damage(this.#reading, `The piece ${next} (${span?.name ?? pieceName(this.id, next)})`, goodMs)
+    const goodMs = next > this.#snapshot.until ? this.reached?.atMs : this.#earlierMs()
+    damage(this.#options, `The piece ${next} (${span?.name ?? segmentName(this.id, next)})`, goodMs)
     const later = this.#stream.spans.find(({ first }) => first > next)
     this.#number = span === undefined ? (later?.first ?? Infinity) - 1 : next
   }
 
-  /** A moment that needs only an earlier base. */
+  /** A moment that needs only an earlier snapshot. */
   #earlierMs(): number | undefined {
-    return this.#stream.bases.findLast(({ from }) => from < this.#base.from)?.atMs
+    return this.#stream.snapshots.findLast(({ from }) => from < this.#snapshot.from)?.atMs
   }
 
   /** A large value of the record that `rows` has just given. */
@@ -165,12 +172,12 @@ export class Replay {
   /** Each row once, but no large values. Revocations and graves come before the records. */
   async *rows(): AsyncGenerator<Iterable<Row>> {
     const changed = this.#changed
-    function* ofPieces(isWanted: (key: string) => boolean): Iterable<Row> {
+    function* ofSegments(isWanted: (key: string) => boolean): Iterable<Row> {
       for (const row of changed) if (row[1].length > 0 && isWanted(row[0])) yield row
     }
-    yield ofPieces(key => !key.startsWith(rowKinds.record) && !key.startsWith(rowKinds.value))
+    yield ofSegments(key => !key.startsWith(rowKinds.record) && !key.startsWith(rowKinds.value))
     for await (const block of this.#blocks()) yield this.#current(block)
-    yield ofPieces(key => key.startsWith(rowKinds.record))
+    yield ofSegments(key => key.startsWith(rowKinds.record))
     changed.clear()
   }
 
@@ -179,7 +186,7 @@ export class Replay {
       const newer = this.#changed.get(key)
       if (key.startsWith(rowKinds.value)) this.#values.set(key, value)
       else if (key.startsWith(rowKinds.record)) {
-        // The newer record may still have a large value that only the base has.
+        // The newer record may still have a large value that only the snapshot has.
         if (newer?.length !== 0) yield [key, newer ?? value]
         if (newer !== undefined) this.#changed.delete(key)
         if (this.#values.size > 0) this.#values.clear()
@@ -188,22 +195,22 @@ export class Replay {
   }
 
   async *#blocks(): AsyncGenerator<readonly Row[]> {
-    const { sealed } = this.#reading
-    const { from, blocks, atMs } = this.#base
+    const { sealed } = this.#options
+    const { from, blocks, atMs } = this.#snapshot
     const listed = new Set(this.#stream.blocks.map(({ name }) => name))
     const goodMs = this.#earlierMs() && atMs - 1
-    const end = names.base(this.id, this.#base)
+    const end = names.snapshot(this.id, this.#snapshot)
     const proof = await sealed.bucket.read(end)
-    if (!proof || !(await sealed.cipher.open(end, proof))) damage(this.#reading, end, goodMs)
+    if (!proof || !(await sealed.cipher.open(end, proof))) damage(this.#options, end, goodMs)
     let frames: Uint8Array[] = []
     for (let block = 0; block < blocks; block++) {
-      mustGoOn(this.#reading)
+      throwIfAborted(this.#options)
       const name = names.blocks(this.id, from, block)
       if (listed.has(name)) frames = [...(await sealed.frames(name))]
       const opened = await sealed.openRows(name, frames.shift())
       if (opened !== undefined) yield opened.rows
       else {
-        damage(this.#reading, `The block ${name}`, goodMs)
+        damage(this.#options, `The block ${name}`, goodMs)
         this.gapAtMs = 0
       }
     }

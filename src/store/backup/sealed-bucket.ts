@@ -1,4 +1,7 @@
-/** A bucket together with its secret: reads and writes the objects of streams. */
+/**
+ * A bucket with authenticated encryption. An object's name is its associated data, so an object
+ * that was moved or swapped fails to decrypt.
+ */
 import { concatBytes, equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Bucket } from '../support/bucket.ts'
@@ -11,14 +14,14 @@ import {
   framesIn,
   joinFrames,
   names,
-  pieceName,
+  segmentName,
   streamFormat,
-  type Piece,
-  type PieceHead,
+  type Segment,
+  type SegmentHead,
   type Row,
   type Span
 } from './format.ts'
-import { streamsIn, type Listed } from './listing.ts'
+import { streamsIn, type ListedStream } from './listing.ts'
 
 /** Compresses and encrypts. Bytes open only under the name with which they were sealed. */
 export interface Cipher {
@@ -50,18 +53,17 @@ export class SealedBucket {
   async readLabel(expected?: string): Promise<string | undefined> {
     const { location } = this.bucket
     const label = await this.bucket.read(names.label)
-    if (label === undefined && (await this.#opensPieces()) !== false) return undefined
-    if (
-      Number(/^dynamesh stream (\d+)/.exec(toMapKey(label?.subarray(0, 32) ?? deleted))?.[1]) >
-      streamFormat
-    )
+    if (label === undefined && (await this.#opensSegments()) !== false) return undefined
+    const labelStart = toMapKey(label?.subarray(0, 32) ?? deleted)
+    const format = Number(/^dynamesh stream (\d+)/.exec(labelStart)?.[1])
+    if (format > streamFormat)
       throw new StoreError(
         'ERR_STORE_VERSION',
         `The backup in ${location} is of a newer dynamesh. Install that version.`
       )
     const opened = label && (await this.cipher.open(names.label, label.subarray(firstLine.length)))
     // Only the label is damaged.
-    if (opened === undefined && (await this.#opensPieces()) === true) return expected
+    if (opened === undefined && (await this.#opensSegments()) === true) return expected
     if (opened === undefined)
       throw new StoreError(
         'ERR_CONFIG',
@@ -78,7 +80,7 @@ export class SealedBucket {
   }
 
   /** Whether the secret fits the streams, if there are any. */
-  async #opensPieces(): Promise<boolean | undefined> {
+  async #opensSegments(): Promise<boolean | undefined> {
     const stream = (await this.streams()).findLast(({ spans }) => spans.length > 0)
     return (
       stream && (await this.lastHead({ ...stream, spans: stream.spans.slice(-3) })) !== undefined
@@ -117,7 +119,7 @@ export class SealedBucket {
     return this.bucket.create(names.label, concatBytes(utf8(firstLine), sealed))
   }
 
-  async streams(): Promise<readonly Listed[]> {
+  async streams(): Promise<readonly ListedStream[]> {
     return streamsIn(await this.bucket.list(names.streams))
   }
 
@@ -126,10 +128,10 @@ export class SealedBucket {
     return joinFrames([await this.cipher.seal(name, encodeRows(head, rows))])
   }
 
-  /** False if another process has written this piece. An earlier attempt may have lost its answer. */
-  async createPiece(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
+  /** False if another process has written this segment. An earlier attempt may have lost its answer. */
+  async createSegment(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
     if (this.ignoresConditions) return this.#createBetweenReads(stream, number, bytes)
-    const name = pieceName(stream, number)
+    const name = segmentName(stream, number)
     if (await this.bucket.create(name, bytes)) return true
     const stored = await this.bucket.read(name)
     if (stored !== undefined) return equalBytes(stored, bytes)
@@ -142,22 +144,22 @@ export class SealedBucket {
 
   /**
    * A machine can be frozen between the first read and its write. It then overwrites the first of
-   * the two empty pieces with which its successor has fenced it, and finds the second.
+   * the two empty segments with which its successor has fenced it, and finds the second.
    */
   async #createBetweenReads(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
-    const name = pieceName(stream, number)
+    const name = segmentName(stream, number)
     const stored = await this.bucket.read(name)
     if (stored === undefined) await this.bucket.replace(name, bytes)
     else if (!equalBytes(stored, bytes)) return false
-    return (await this.bucket.read(pieceName(stream, number + 1))) === undefined
+    return (await this.bucket.read(segmentName(stream, number + 1))) === undefined
   }
 
-  /** The pieces of an object from the number `first` on. A missing or damaged piece is `undefined`. */
-  async *pieces(stream: number, span: Span, first: number): AsyncGenerator<Piece | undefined> {
-    const frames = await this.frames(names.pieces(stream, span))
+  /** The segments of an object from the number `first` on. A missing or damaged segment is `undefined`. */
+  async *segments(stream: number, span: Span, first: number): AsyncGenerator<Segment | undefined> {
+    const frames = await this.frames(names.segments(stream, span))
     for (let number = first; number <= span.last; number++) {
-      const opened = await this.openRows(pieceName(stream, number), frames[number - span.first])
-      yield opened && { ...(opened.head as PieceHead), number, rows: opened.rows }
+      const opened = await this.openRows(segmentName(stream, number), frames[number - span.first])
+      yield opened && { ...(opened.head as SegmentHead), number, rows: opened.rows }
     }
   }
 
@@ -174,11 +176,11 @@ export class SealedBucket {
     return bytes && decodeRows(bytes)
   }
 
-  /** The head of the last piece that can be read. */
-  async lastHead({ id, spans }: Listed): Promise<PieceHead | undefined> {
+  /** The head of the last segment that can be read. */
+  async lastHead({ id, spans }: ListedStream): Promise<SegmentHead | undefined> {
     for (const span of spans.toSorted((one, other) => other.last - one.last))
-      for await (const piece of this.pieces(id, span, span.last))
-        if (piece !== undefined) return piece
+      for await (const segment of this.segments(id, span, span.last))
+        if (segment !== undefined) return segment
     return undefined
   }
 }

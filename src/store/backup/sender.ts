@@ -1,36 +1,39 @@
-/** Collects the rows of commits, and sends them as numbered pieces, one at a time. */
+/**
+ * Log shipping: batches the rows of commits into numbered segments, and uploads one at a time. Each
+ * segment also renews the lease, so an idle server sends empty ones as heartbeats.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { streamObjectBytes, streamUnsentBytesMax } from '../../dynamo/core/limits.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { StreamTimes } from '../support/bucket.ts'
 import { Alarm } from './alarm.ts'
-import { pieceName, type PieceHead, type Row } from './format.ts'
-import { takeoverShares, timeAfter, type Tip } from './holding.ts'
+import { segmentName, type SegmentHead, type Row } from './format.ts'
+import { takeoverShares, timeAfter, type Tip } from './lease.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
 import { UploadBudget } from './upload-budget.ts'
 
-export interface SenderParts {
+export interface SenderDependencies {
   readonly sealed: SealedBucket
   readonly clock: Clock
   readonly times: StreamTimes
-  /** `rowBytes` is about what the piece's rows take in memory. */
-  readonly sent: (tip: Tip, piece: Uint8Array, rowBytes: number) => void
+  /** `rowBytes` is about what the segment's rows take in memory. */
+  readonly sent: (tip: Tip, segment: Uint8Array, rowBytes: number) => void
   readonly failed: (error: unknown) => void
-  /** A piece has been under way for `overdueMs`. */
+  /** A segment has been under way for `overdueMs`. */
   readonly overdue: () => void
   readonly takenOver: () => void
-  /** Notes in the storage that it has the rows of this piece. Never rejects. */
-  readonly note: (piece: number) => Promise<unknown>
+  /** Records in the local checkpoint that the storage has the rows of this segment. Never rejects. */
+  readonly checkpoint: (segment: number) => Promise<unknown>
   readonly dropped: (sinceMs: number) => void
 }
 
 /** What a row costs in memory beside its bytes. */
 const rowOverheadBytes = 256
-/** A stop has a few seconds for the last piece, and then abandons the sender. */
+/** A stop has a few seconds for the last segment, and then abandons the sender. */
 const retryAtStopMs = 250
 export const overdueMs = 10_000
 
-class Unsent {
+class PendingSegment {
   readonly rows = new Map<string, Uint8Array>()
   /** Resolves to `undefined` if the sender has ended without it. */
   readonly sent = Promise.withResolvers<Tip | undefined>()
@@ -38,30 +41,30 @@ class Unsent {
   sinceMs = Infinity
   /** The earliest time at which a waiter wants it sent. */
   wantedAtMs = Infinity
-  mark: PieceHead['mark']
+  mark: SegmentHead['mark']
 }
 
 export class Sender {
-  /** The last piece that the bucket has. */
+  /** The last segment that the bucket has. */
   tip: Tip
-  /** What the next heads say. */
+  /** Fields for the headers of the next segments. */
   readonly facts: { noted: number; hasBase: boolean }
   readonly ended: Promise<void>
-  readonly #parts: SenderParts
+  readonly #dependencies: SenderDependencies
   readonly #alarm: Alarm
   readonly #budget: UploadBudget
-  #next = new Unsent()
-  #sending: Unsent | undefined
+  #next = new PendingSegment()
+  #sending: PendingSegment | undefined
   #sentAtMs: number
   #state: 'running' | 'stopping' | 'ended' = 'running'
 
-  constructor(parts: SenderParts, tip: Tip) {
-    this.#parts = parts
+  constructor(dependencies: SenderDependencies, tip: Tip) {
+    this.#dependencies = dependencies
     this.tip = tip
     this.facts = { noted: tip.head.noted, hasBase: tip.head.hasBase }
-    this.#alarm = new Alarm(parts.clock)
-    this.#budget = new UploadBudget(Math.min(1000, (parts.times.delayMs * 2) / 3))
-    this.#sentAtMs = parts.clock.monotonicMs()
+    this.#alarm = new Alarm(dependencies.clock)
+    this.#budget = new UploadBudget(Math.min(1000, (dependencies.times.delayMs * 2) / 3))
+    this.#sentAtMs = dependencies.clock.monotonicMs()
     this.ended = this.#run().finally(() => this.abandon())
   }
 
@@ -70,7 +73,7 @@ export class Sender {
     return Math.min(this.#next.sinceMs, this.#sending?.sinceMs ?? Infinity)
   }
 
-  /** The rows of one commit, which so end up in one piece. */
+  /** The rows of one commit, which so end up in one segment. */
   add(rows: readonly Row[]): void {
     if (rows.length === 0 || this.#state === 'ended') return
     const next = this.#next
@@ -78,19 +81,21 @@ export class Sender {
       next.rows.clear()
       next.bytes = 0
       next.mark = 'resumed'
-      this.#parts.dropped(next.sinceMs)
+      this.#dependencies.dropped(next.sinceMs)
     }
     for (const [key, value] of rows) {
-      next.bytes += value.length - (next.rows.get(key)?.length ?? -key.length - rowOverheadBytes)
+      const replaced = next.rows.get(key)
+      if (replaced === undefined) next.bytes += rowOverheadBytes + key.length + value.length
+      else next.bytes += value.length - replaced.length
       next.rows.set(key, value)
     }
-    if (next.bytes > streamObjectBytes) void this.#hurry()
+    if (next.bytes > streamObjectBytes) void this.#requestUpload()
     if (next.sinceMs !== Infinity) return
-    next.sinceMs = this.#parts.clock.monotonicMs()
+    next.sinceMs = this.#dependencies.clock.monotonicMs()
     this.#wake()
   }
 
-  /** Awaited pieces are not held back, until the returned function is called. */
+  /** Awaited segments are not held back, until the returned function is called. */
   beginBacklog(): () => void {
     this.#budget.backlogs++
     this.#wake()
@@ -102,18 +107,18 @@ export class Sender {
    * They may wait `lingerMs` for further rows.
    */
   flush(lingerMs = 0): Promise<unknown> | undefined {
-    if (this.#next.rows.size > 0) return this.#hurry(lingerMs)
+    if (this.#next.rows.size > 0) return this.#requestUpload(lingerMs)
     return this.#sending?.rows.size === 0 ? undefined : this.#sending?.sent.promise
   }
 
-  /** Sends a piece that ends after this call, also without rows. */
+  /** Sends a segment that ends after this call, also without rows. */
   async cut(): Promise<Tip> {
-    const tip = await this.#hurry()
+    const tip = await this.#requestUpload()
     if (tip === undefined) throw new StoreError('ERR_CLOSED', 'The backup has stopped.')
     return tip
   }
 
-  /** Sends the rest, and lets go of the stream. */
+  /** Sends the rest, and releases the lease. */
   stop(): void {
     if (this.#state === 'running') this.#state = 'stopping'
     this.#alarm.ring()
@@ -125,8 +130,8 @@ export class Sender {
     this.#alarm.ring()
   }
 
-  #hurry(lingerMs = 0): Promise<Tip | undefined> {
-    const wantedAtMs = this.#parts.clock.monotonicMs() + lingerMs
+  #requestUpload(lingerMs = 0): Promise<Tip | undefined> {
+    const wantedAtMs = this.#dependencies.clock.monotonicMs() + lingerMs
     this.#next.wantedAtMs = Math.min(this.#next.wantedAtMs, wantedAtMs)
     this.#wake()
     return this.#next.sent.promise
@@ -139,43 +144,44 @@ export class Sender {
 
   async #run(): Promise<void> {
     while (this.#state !== 'ended' && this.tip.head.mark !== 'stopped') {
-      const leftMs = this.#state === 'running' ? this.#dueMs() - this.#parts.clock.monotonicMs() : 0
+      const leftMs =
+        this.#state === 'running' ? this.#dueMs() - this.#dependencies.clock.monotonicMs() : 0
       if (leftMs > 0) await this.#alarm.sleep(leftMs)
-      else if (!(await this.#send())) return this.#parts.takenOver()
+      else if (!(await this.#send())) return this.#dependencies.takenOver()
     }
   }
 
   #dueMs(): number {
-    const { delayMs, takeoverMs } = this.#parts.times
+    const { delayMs, takeoverMs } = this.#dependencies.times
     const { wantedAtMs, sinceMs } = this.#next
     const heartbeatMs = this.#sentAtMs + takeoverMs * takeoverShares.heartbeat
     const readyAtMs = Math.min(wantedAtMs, sinceMs + delayMs)
     return Math.min(heartbeatMs, Math.max(readyAtMs, this.#budget.allowedAtMs))
   }
 
-  /** False if another process has written this piece. */
+  /** False if another process has written this segment. */
   async #send(): Promise<boolean> {
-    const { sealed, clock } = this.#parts
+    const { sealed, clock } = this.#dependencies
     const unsent = (this.#sending = this.#next)
-    this.#next = new Unsent()
+    this.#next = new PendingSegment()
     this.#sentAtMs = clock.monotonicMs()
     this.#budget.spend(this.#sentAtMs)
     const { id, last, head: before } = this.tip
     const mark = unsent.mark ?? (this.#state === 'stopping' ? 'stopped' : undefined)
     const atMs = timeAfter(before.atMs, clock)
     // A copy of the folder that lacks these rows must not pass for the folder itself.
-    if (unsent.rows.size > 0) await this.#parts.note(last + 1)
+    if (unsent.rows.size > 0) await this.#dependencies.checkpoint(last + 1)
     const head = { ...before, ...this.facts, atMs, mark }
-    const name = pieceName(id, last + 1)
-    let piece: Uint8Array | undefined
-    void unsent.sent.promise.then(clock.schedule(overdueMs, this.#parts.overdue))
+    const name = segmentName(id, last + 1)
+    let segment: Uint8Array | undefined
+    void unsent.sent.promise.then(clock.schedule(overdueMs, this.#dependencies.overdue))
     while (this.#state !== 'ended') {
       try {
-        piece ??= await sealed.sealRows(name, head, unsent.rows)
-        if (!(await sealed.createPiece(id, last + 1, piece))) return false
+        segment ??= await sealed.sealRows(name, head, unsent.rows)
+        if (!(await sealed.createSegment(id, last + 1, segment))) return false
         this.tip = { id, last: last + 1, head }
         this.#sending = undefined
-        this.#parts.sent(this.tip, piece, unsent.bytes)
+        this.#dependencies.sent(this.tip, segment, unsent.bytes)
         unsent.sent.resolve(this.tip)
         break
       } catch (error) {
@@ -187,8 +193,8 @@ export class Sender {
 
   async #afterFailure(error: unknown): Promise<void> {
     if (this.#state === 'ended') return
-    this.#parts.failed(error)
-    const retryMs = this.#parts.times.takeoverMs * takeoverShares.retry
+    this.#dependencies.failed(error)
+    const retryMs = this.#dependencies.times.takeoverMs * takeoverShares.retry
     await this.#alarm.sleep(this.#state === 'running' ? retryMs : retryAtStopMs)
   }
 }

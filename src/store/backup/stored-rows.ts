@@ -1,4 +1,7 @@
-/** Takes a stream's rows from a storage: those of each commit for the pieces, and all for a base. */
+/**
+ * Change capture on a storage: the rows of each commit for the segments, and a full scan for a
+ * snapshot.
+ */
 import { concatBytes, fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { backupBlockBytes, streamObjectBytes } from '../../dynamo/core/limits.ts'
 import type { Storage, StorageOperation } from '../../dynamo/ports/storage.ts'
@@ -50,7 +53,7 @@ export async function* allRows(
       }
 }
 
-/** A value that has gone meanwhile was superseded, and a piece has its successor. */
+/** A value that has gone meanwhile was superseded, and a segment has its successor. */
 async function* rowsAt(
   storage: Storage,
   keys: readonly Uint8Array[],
@@ -68,15 +71,19 @@ export interface SentBlocks {
   readonly rowBytes: number
 }
 
-/** Sends the rows of the base that begins after the piece `from`. */
+/** Sends the rows of the snapshot that begins after the segment `from`. */
 export async function sendBlocks(
   sealed: SealedBucket,
   { stream, from }: { readonly stream: number; readonly from: number },
   rows: AsyncIterable<Row>,
   signal: AbortSignal
 ): Promise<SentBlocks> {
-  const [block, frames, objects]: [Row[], Uint8Array[], string[]] = [[], [], []]
-  let [blocks, rowBytes, sealedAtBytes] = [0, 0, 0]
+  const block: Row[] = []
+  const frames: Uint8Array[] = []
+  const objects: string[] = []
+  let blocks = 0
+  let rowBytes = 0
+  let sealedAtBytes = 0
   const endBlock = async (isLast: boolean): Promise<void> => {
     signal.throwIfAborted()
     sealedAtBytes = rowBytes
@@ -94,7 +101,7 @@ export async function sendBlocks(
     }
     await endBlock(true)
   } catch (error) {
-    // Nothing is pruned until a base succeeds, so repeated attempts would fill the bucket.
+    // Nothing is pruned until a snapshot succeeds, so repeated attempts would fill the bucket.
     if (!signal.aborted) await sealed.bucket.delete(objects).catch(() => undefined)
     throw error
   }

@@ -1,4 +1,7 @@
-/** The backup stream of one server, from its start to its stop. */
+/**
+ * The continuous backup of one server, from its start to its stop. It acquires the lease, ships
+ * each commit in a segment, and lets callers wait for that. An outage of the bucket stops no write.
+ */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../dynamo/core/limits.ts'
 import { isGone } from '../../dynamo/core/members/member-status.ts'
@@ -12,25 +15,25 @@ import { atMost, within } from '../engine/runtime/wait.ts'
 import { runOf } from '../peer/service/direct-link.ts'
 import { Alarm } from './alarm.ts'
 import { names, type Row } from './format.ts'
-import { claimStream, takeoverShares } from './holding.ts'
-import type { Claimant, Tip, Waiting } from './holding.ts'
+import { acquireLease, takeoverShares } from './lease.ts'
+import type { LeaseCandidate, Tip, LeaseWaitOptions } from './lease.ts'
 import { endsOf } from './listing.ts'
-import { readNote, writeNote, type Note } from './note.ts'
+import { readCheckpoint, writeCheckpoint, type Checkpoint } from './checkpoint.ts'
 import { Problems } from './problems.ts'
 import { withProgress } from './progress.ts'
 import { takenOverError } from './refusals.ts'
 import { overdueMs, Sender } from './sender.ts'
 import { watchCommits } from './stored-rows.ts'
-import { Upkeep, type StreamFiles } from './upkeep.ts'
+import { Maintenance, type StreamFiles } from './maintenance.ts'
 
-export interface StreamOptions extends Waiting {
+export interface StreamOptions extends LeaseWaitOptions {
   readonly times: StreamTimes
   /** The same only for processes that cannot run at once, as those on one folder of one machine. */
   readonly place: string
   readonly files?: StreamFiles | undefined
 }
 
-/** How long a stop waits for a base. systemd kills a service after 90 seconds. */
+/** How long a stop waits for a snapshot. systemd kills a service after 90 seconds. */
 const repairMsMax = 60_000
 const lagMsMax = 60_000
 const lagging = {
@@ -46,15 +49,15 @@ export class BackupStream {
   readonly #peer: Peer
   readonly #run: Run
   readonly #options: StreamOptions
-  readonly #claimant: Claimant
+  readonly #candidate: LeaseCandidate
   readonly #startedAtMs: number
   readonly #ended = new AbortController()
-  readonly #whole = Promise.withResolvers<void>()
+  readonly #hasSnapshot = Promise.withResolvers<void>()
   readonly #waiters = new Set<() => void>()
   #sender: Sender | undefined
-  #upkeep: Upkeep | undefined
-  #pieces = 0
-  #hasGivenWay = false
+  #maintenance: Maintenance | undefined
+  #segments = 0
+  #isFenced = false
 
   constructor(peer: Peer, options: StreamOptions) {
     this.#peer = peer
@@ -62,7 +65,7 @@ export class BackupStream {
     this.#options = options
     const { clock } = options
     this.#startedAtMs = clock.monotonicMs()
-    this.#claimant = {
+    this.#candidate = {
       ...options,
       self: { holder: peer.peerId, place: options.place, takeoverMs: options.times.takeoverMs },
       isMember: id => peer.members().some(({ peerId, status }) => peerId === id && !isGone(status))
@@ -74,30 +77,33 @@ export class BackupStream {
     })
   }
 
-  /** The last piece that the bucket has. */
+  /** The last segment that the bucket has. */
   get tip(): Tip | undefined {
     return this.#sender?.tip
   }
 
   /**
-   * Takes a stream, and gives its base a few seconds. If the bucket is away, that goes on in the
+   * Acquires the lease, and gives the snapshot a few seconds. If the bucket is away, that goes on in the
    * background. Throws if the bucket is that of another server, secret or cluster.
    */
   async start(): Promise<void> {
     const { clock, sealed } = this.#options
     const { bucket } = sealed
-    // Two machines may have restored the same moment, and only one of them may serve it.
-    const isRestored = typeof (await readNote(this.#run.storage)).origin === 'object'
+    // Two machines may have restored the same point, and only one of them may serve it.
+    const isRestored = typeof (await readCheckpoint(this.#run.storage)).origin === 'object'
     const waitFor = <Result>(what: string, work: Promise<Result>): Promise<Result> =>
       withProgress(this.#options, () => `The start waits for ${bucket.location} to ${what}.`, work)
     try {
       if (!isRestored) await waitFor('answer', this.#firstAnswer())
-      const { head } = await waitFor('let this server write the backup', this.#claim('resumed'))
-      if (head.mark === 'replaced') await waitFor('take the restored data', this.#firstBase())
-      else await atMost(clock, streamWaitMs, this.#whole.promise)
+      const { head } = await waitFor(
+        'let this server write the backup',
+        this.#acquireLease('resumed')
+      )
+      if (head.mark === 'replaced') await waitFor('take the restored data', this.#firstSnapshot())
+      else await atMost(clock, streamWaitMs, this.#hasSnapshot.promise)
     } catch (error) {
       if (isRestored || !(isOutage(error) || this.#mayYetJoin(error))) throw error
-      void this.#claimLater(error)
+      void this.#acquireLeaseLater(error)
     }
     const hooks = hooksOf(this.#peer)
     hooks.awaitBackup = priority => this.backedUp(priority)
@@ -112,14 +118,14 @@ export class BackupStream {
     if ((await atMost(clock, overdueMs, answered)) === undefined) throw this.#slowError(overdueMs)
   }
 
-  /** No restore can use the pieces that follow other data, until their base is there. */
-  async #firstBase(): Promise<void> {
-    const whole = this.#whole.promise.then(() => true)
+  /** No restore can use the segments that follow other data, until their snapshot is there. */
+  async #firstSnapshot(): Promise<void> {
+    const whole = this.#hasSnapshot.promise.then(() => true)
     while (this.status().state === 'starting')
       if (await atMost(this.#options.clock, streamWaitMs, whole)) return
   }
 
-  /** Adds the row of a file to the next piece. */
+  /** Adds the row of a file to the next segment. */
   add(row: Row): void {
     this.#sender?.add([row])
   }
@@ -128,10 +134,10 @@ export class BackupStream {
   async backedUp(priority: BackupPriority = 'foreground'): Promise<void> {
     // A `delayMs` of minutes must not delay each hook by minutes.
     const lingerMs = priority === 'background' ? streamTimesDefault.delayMs : 0
-    const sent = this.problems.has('pieces') ? undefined : this.#sender?.flush(lingerMs)
+    const sent = this.problems.has('segments') ? undefined : this.#sender?.flush(lingerMs)
     if (sent !== undefined) await this.#unlessAway(sent, lingerMs)
     // The server that has taken over lacks this work, so it ends here, as in a crash.
-    if (this.#hasGivenWay) await new Promise(() => {})
+    if (this.#isFenced) await new Promise(() => {})
   }
 
   async #unlessAway(sent: Promise<unknown>, lingerMs = 0): Promise<void> {
@@ -139,10 +145,10 @@ export class BackupStream {
       sent.then(() => true),
       lingerMs + streamWaitMs
     )
-    if (outcome === undefined) this.#away(this.#slowError(streamWaitMs))
+    if (outcome === undefined) this.#reportOutage(this.#slowError(streamWaitMs))
   }
 
-  /** False as soon as a piece fails, and `undefined` after the timeout. */
+  /** False as soon as a segment fails, and `undefined` after the timeout. */
   #untilAway(work: Promise<boolean>, timeoutMs: number): Promise<boolean | undefined> {
     return within<boolean>(this.#options.clock, timeoutMs, done => {
       const end = (outcome = false): void => {
@@ -155,15 +161,16 @@ export class BackupStream {
   }
 
   status(): BackupStatus {
-    const gapSinceMs = this.#upkeep?.gapSinceMs ?? this.#startedAtMs
+    const gapSinceMs = this.#maintenance?.gapSinceMs ?? this.#startedAtMs
     const unsent = [this.#sender, this.#options.files].map(part => part?.unsentSinceMs ?? Infinity)
     const behindMs = this.#options.clock.monotonicMs() - Math.min(gapSinceMs, ...unsent)
     const isLagging = gapSinceMs === Infinity && behindMs > this.#options.times.delayMs + lagMsMax
     const problem = this.problems.worst ?? (isLagging ? lagging : undefined)
     const running = gapSinceMs === Infinity ? 'ok' : 'starting'
+    const healthyState = this.#ended.signal.aborted ? 'stopped' : running
     return {
       location: this.#options.sealed.bucket.location,
-      state: problem ? 'failing' : this.#ended.signal.aborted ? 'stopped' : running,
+      state: problem ? 'failing' : healthyState,
       behindMs: Math.max(Math.round(behindMs), 0),
       problem
     }
@@ -172,32 +179,34 @@ export class BackupStream {
   /** As Prometheus text. */
   metrics(): string {
     const { behindMs, problem } = this.status()
-    const [behind, failing] = [behindMs / 1000, Number(problem !== undefined)]
+    const behind = behindMs / 1000
+    const failing = Number(problem !== undefined)
     return [
       metric('backup_behind_seconds', 'gauge', 'Age of the oldest change not backed up.', behind),
       metric('backup_failing', 'gauge', '1 while the backup has a problem.', failing),
-      metric('backup_pieces_total', 'counter', 'Pieces sent to the bucket.', this.#pieces),
+      metric('backup_pieces_total', 'counter', 'Pieces sent to the bucket.', this.#segments),
       metric('backup_failures_total', 'counter', 'Failed attempts.', this.problems.failures)
     ].join('')
   }
 
   /** Sends what is due, and all that the bucket has lost. True if the bucket then has everything. */
   async verify(): Promise<boolean> {
-    const [sender, upkeep] = [this.#sender, this.#upkeep]
-    if (sender === undefined || upkeep === undefined) return false
-    // This piece also shows within seconds whether the bucket is away.
-    if (!this.problems.has('pieces')) await this.#unlessAway(sender.cut().catch(() => undefined))
+    const sender = this.#sender
+    const maintenance = this.#maintenance
+    if (sender === undefined || maintenance === undefined) return false
+    // This segment also shows within seconds whether the bucket is away.
+    if (!this.problems.has('segments')) await this.#unlessAway(sender.cut().catch(() => undefined))
     if (this.#ended.signal.aborted) return false
-    const timeoutMs = this.problems.has('pieces') ? streamWaitMs : repairMsMax
-    return (await this.#untilAway(upkeep.verify(), timeoutMs)) === true
+    const timeoutMs = this.problems.has('segments') ? streamWaitMs : repairMsMax
+    return (await this.#untilAway(maintenance.verify(), timeoutMs)) === true
   }
 
   /** A reader has found damage that no listing shows. The next verification repairs it. */
   noticeDamage(): void {
-    this.#upkeep?.noticeLoss()
+    this.#maintenance?.noticeLoss()
   }
 
-  /** Call it before the peer stops: a base needs the storage. */
+  /** Call it before the peer stops: a snapshot needs the storage. */
   async drain(): Promise<void> {
     const { location } = this.#options.sealed.bucket
     const describe = (): string => `The stop waits until ${location} has all data.`
@@ -216,7 +225,7 @@ export class BackupStream {
     const end = await atMost(
       this.#options.clock,
       // A bucket that has just answered gets the time for the retries of a stalled request.
-      this.problems.has('pieces') ? streamWaitMs : 3 * streamWaitMs,
+      this.problems.has('segments') ? streamWaitMs : 3 * streamWaitMs,
       this.#sender.ended.then(() => true)
     )
     if (end === undefined && this.#sender.unsentSinceMs !== Infinity)
@@ -232,7 +241,7 @@ export class BackupStream {
     this.#sender?.abandon()
   }
 
-  async #claim(mark: 'resumed' | 'late'): Promise<Tip> {
+  async #acquireLease(mark: 'resumed' | 'late'): Promise<Tip> {
     const { sealed, warn } = this.#options
     await sealed.ensureLabel(this.#peer.cluster)
     if (sealed.ignoresConditions)
@@ -240,20 +249,24 @@ export class BackupStream {
         `${sealed.bucket.location} ignores If-None-Match, so each write of the backup takes three ` +
           'requests. Prefer a bucket with conditional writes.'
       )
-    const note = await this.#noteForClaim()
-    const tip = await claimStream(this.#claimant, note, note.hasGap === true ? 'late' : mark)
-    if (!this.#ended.signal.aborted) this.#hold(tip)
+    const checkpoint = await this.#checkpointForLease()
+    const tip = await acquireLease(
+      this.#candidate,
+      checkpoint,
+      checkpoint.hasGap === true ? 'late' : mark
+    )
+    if (!this.#ended.signal.aborted) this.#startSending(tip)
     return tip
   }
 
   /** A restored file knows nothing of the streams, so it replaces what its first start finds. */
-  async #noteForClaim(): Promise<Note> {
+  async #checkpointForLease(): Promise<Checkpoint> {
     const { storage } = this.#run
-    const stored = await readNote(storage)
+    const stored = await readCheckpoint(storage)
     if (stored.origin !== 'chosen' || stored.replaces !== undefined) return stored
-    const note = { ...stored, replaces: endsOf(await this.#options.sealed.streams()) }
-    await writeNote(storage, note)
-    return note
+    const checkpoint = { ...stored, replaces: endsOf(await this.#options.sealed.streams()) }
+    await writeCheckpoint(storage, checkpoint)
+    return checkpoint
   }
 
   /** A new server may start before those that it joins. */
@@ -263,17 +276,18 @@ export class BackupStream {
     return isRefused && isAlone && this.#run.options.join.length > 0
   }
 
-  async #claimLater(first: unknown): Promise<void> {
-    const [alarm, { signal }] = [new Alarm(this.#options.clock), this.#ended]
+  async #acquireLeaseLater(first: unknown): Promise<void> {
+    const alarm = new Alarm(this.#options.clock)
+    const { signal } = this.#ended
     signal.addEventListener('abort', () => alarm.ring())
     for (let error = first; !signal.aborted;) {
       const isRefused = isStoreError(error) && error.code === 'ERR_STORE_LOCKED'
-      if (isRefused && !this.#mayYetJoin(error)) return this.#giveWay(error)
-      this.#away(error)
+      if (isRefused && !this.#mayYetJoin(error)) return this.#stepDown(error)
+      this.#reportOutage(error)
       await alarm.sleep(this.#options.times.takeoverMs * takeoverShares.retry)
       try {
         signal.throwIfAborted()
-        await this.#claim('late')
+        await this.#acquireLease('late')
         return
       } catch (next) {
         error = next
@@ -281,40 +295,43 @@ export class BackupStream {
     }
   }
 
-  #hold(tip: Tip): void {
-    const { sealed, times, files } = this.#options
-    const [{ clock }, { storage }] = [this.#options, this.#run]
-    const [peer, problems, { signal }] = [this.#peer, this.problems, this.#ended]
-    const takenOver = (): void => this.#giveWay(takenOverError(sealed.bucket.location))
+  #startSending(tip: Tip): void {
+    const { sealed, times, files, clock } = this.#options
+    const { storage } = this.#run
+    const peer = this.#peer
+    const problems = this.problems
+    const { signal } = this.#ended
+    const takenOver = (): void => this.#stepDown(takenOverError(sealed.bucket.location))
     const sender: Sender = new Sender(
       {
         sealed,
         clock,
         times,
         takenOver,
-        sent: (...piece) => {
-          this.#pieces++
-          if (!signal.aborted) upkeep.sent(...piece)
-          if (problems.has('pieces')) upkeep.bucketIsBack()
-          // The work of an outage has not waited for the bucket, and is only in the next piece.
-          if (problems.has('pieces') && sender.flush() !== undefined)
+        sent: (...segment) => {
+          this.#segments++
+          if (!signal.aborted) maintenance.sent(...segment)
+          if (problems.has('segments')) maintenance.bucketIsBack()
+          // The work of an outage has not waited for the bucket, and is only in the next segment.
+          if (problems.has('segments') && sender.flush() !== undefined)
             problems.failed('lag', 'It is catching up.')
           else problems.succeeded('lag')
-          problems.succeeded('pieces')
+          problems.succeeded('segments')
         },
         // A disk that hangs must not keep its last commits from the bucket.
-        note: async piece => signal.aborted || atMost(clock, times.delayMs, upkeep.note(piece)),
-        failed: error => this.#away(error),
+        checkpoint: async segment =>
+          signal.aborted || atMost(clock, times.delayMs, maintenance.checkpoint(segment)),
+        failed: error => this.#reportOutage(error),
         overdue: () => {
-          if (!problems.has('pieces')) problems.failed('lag', this.#slowError(overdueMs))
+          if (!problems.has('segments')) problems.failed('lag', this.#slowError(overdueMs))
         },
-        dropped: sinceMs => upkeep.noticeGap(sinceMs)
+        dropped: sinceMs => maintenance.noticeGap(sinceMs)
       },
       tip
     )
-    const upkeep: Upkeep = new Upkeep(
+    const maintenance: Maintenance = new Maintenance(
       {
-        claimant: this.#claimant,
+        candidate: this.#candidate,
         cluster: peer.cluster,
         times,
         storage,
@@ -324,31 +341,32 @@ export class BackupStream {
         signal,
         takenOver,
         damaged: key => runOf(peer).protocol.damaged(key),
-        becameWhole: this.#whole.resolve
+        snapshotCompleted: this.#hasSnapshot.resolve
       },
       this.#startedAtMs
     )
-    ;[this.#sender, this.#upkeep] = [sender, upkeep]
-    problems.succeeded('pieces')
+    this.#sender = sender
+    this.#maintenance = maintenance
+    problems.succeeded('segments')
     signal.addEventListener(
       'abort',
       watchCommits(storage, rows => sender.add(rows))
     )
     peer.addEventListener('storage:lost', ({ detail }) => this.#storageLost(detail.code))
-    void upkeep.run()
+    void maintenance.run()
   }
 
-  /** The base of an emptied folder must not take the place of a good one. */
+  /** The snapshot of an emptied folder must not take the place of a good one. */
   #storageLost(code: string): void {
-    this.#upkeep?.noticeGap(this.#options.clock.monotonicMs())
+    this.#maintenance?.noticeGap(this.#options.clock.monotonicMs())
     if (code !== 'ERR_STORE_EVICTED') return
     const message = 'The data folder has gone. Start again, on that folder or on an empty one.'
-    this.problems.failed('holding', new StoreError(code, message))
+    this.problems.failed('lease', new StoreError(code, message))
     void this.stop()
   }
 
-  #away(error: unknown): void {
-    this.problems.failed('pieces', error)
+  #reportOutage(error: unknown): void {
+    this.problems.failed('segments', error)
     for (const end of this.#waiters) end()
   }
 
@@ -359,9 +377,9 @@ export class BackupStream {
   }
 
   /** Two servers that do not know each other would both give the next invoice number. */
-  #giveWay(reason: unknown): void {
-    this.#hasGivenWay = true
-    this.problems.failed('holding', reason)
+  #stepDown(reason: unknown): void {
+    this.#isFenced = true
+    this.problems.failed('lease', reason)
     this.abandon()
     this.#peer.stop().catch(() => undefined)
   }

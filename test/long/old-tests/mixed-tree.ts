@@ -20,6 +20,12 @@ const removedFunctions = {
   'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
     export const backedUp = peer => hooksOf(peer).awaitBackup?.()
     export const setBackupWait = (peer, wait) => void (hooksOf(peer).awaitBackup = wait)`,
+  'src/store/backup/checkpoint.ts':
+    'export { readCheckpoint as readNote, writeCheckpoint as writeNote }',
+  'src/store/backup/format.ts': 'export { segmentName as pieceName }',
+  'src/store/backup/lease.ts': 'export { awaitLeaseExpiry as untilFree }',
+  'src/store/backup/restore-blocks.ts': 'export { restoreBlocks as takeInBlocks }',
+  'src/store/backup/restore-point.ts': 'export { RestorePoint as Moment }',
   'src/store/support/surroundings.ts': "export { pause } from './pause.ts'",
   'src/store/api/first-value.ts':
     'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'

@@ -17,7 +17,7 @@ export const restoreBugs: readonly PlantedBug[] = [
   {
     name: 'verification-overlooks-lost-objects',
     breaks: 'a backup says "ok", and cannot be restored',
-    file: 'store/backup/upkeep.ts',
+    file: 'store/backup/maintenance.ts',
     find: 'stream.id === id && this.#isWhole(stream, last)',
     replace: 'stream.id === id || this.#isWhole(stream, last)',
     day: true,
@@ -28,7 +28,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'fence-relies-on-conditional-writes',
     breaks: 'a thawed machine overwrites the pieces of its successor',
     file: 'store/backup/sealed-bucket.ts',
-    find: 'return (await this.bucket.read(pieceName(stream, number + 1))) === undefined',
+    find: 'return (await this.bucket.read(segmentName(stream, number + 1))) === undefined',
     replace: 'return true',
     day: true,
     stream: true,

@@ -19,7 +19,7 @@ import type { Peer } from '../../../store/api/peer.ts'
 import { intactPages } from '../../../store/engine/disk/intact-rows.ts'
 import { entryPeersOf } from '../../../store/engine/driver/connectivity.ts'
 import { runOf } from '../../../store/peer/service/direct-link.ts'
-import { readNote } from '../../../store/backup/note.ts'
+import { readCheckpoint } from '../../../store/backup/checkpoint.ts'
 import type { FolderSettings } from '../app-folder/folder.ts'
 import { appNames } from '../app-folder/layout.ts'
 
@@ -103,7 +103,7 @@ export async function checkReturningMachine(
 async function isBlank(peer: Peer): Promise<boolean> {
   const { storage } = runOf(peer)
   if (peer.members().some(({ self, durable }) => durable && !self)) return false
-  if ((await readNote(storage)).noted !== undefined) return false
+  if ((await readCheckpoint(storage)).noted !== undefined) return false
   for await (const page of intactPages(storage, { prefix: prefixes.row }, () => {}))
     if (page.some(({ key }) => isOfUsers(toMapKey(keyOfRow(key))))) return false
   return true

@@ -13,9 +13,9 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../../dynamo/core/limits.ts'
 import { atMost } from '../../../store/engine/runtime/wait.ts'
 import { deleted, toJson, type Row } from '../../../store/backup/format.ts'
-import { takeoverShares } from '../../../store/backup/holding.ts'
+import { takeoverShares } from '../../../store/backup/lease.ts'
 import type { BackupStream } from '../../../store/backup/stream.ts'
-import type { StreamFiles } from '../../../store/backup/upkeep.ts'
+import type { StreamFiles } from '../../../store/backup/maintenance.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 import { forEachConcurrently, Semaphore } from '../../../store/support/semaphore.ts'
@@ -145,7 +145,7 @@ export class AppFiles implements StreamFiles {
 
   get #isAway(): boolean {
     const { problems } = this.#stream()
-    return problems.has('pieces') || problems.has('holding')
+    return problems.has('segments') || problems.has('lease')
   }
 
   async #keepLooking(): Promise<void> {

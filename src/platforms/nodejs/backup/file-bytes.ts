@@ -3,8 +3,8 @@ import { open } from 'node:fs/promises'
 import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { fromJson, names, rowKinds, toJson } from '../../../store/backup/format.ts'
-import type { Moment } from '../../../store/backup/moment.ts'
-import { mendFirst } from '../../../store/backup/replay.ts'
+import type { RestorePoint } from '../../../store/backup/restore-point.ts'
+import { fixCauseFirst } from '../../../store/backup/replay.ts'
 import type { SealedBucket } from '../../../store/backup/sealed-bucket.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
 
@@ -38,7 +38,10 @@ async function opened(sealed: SealedBucket, name: string): Promise<Uint8Array | 
 }
 
 /** By their paths in the app's folder. The blocks of the moment must have been read. */
-export function filesOf(sealed: SealedBucket, moment: Moment): ReadonlyMap<string, SavedFile> {
+export function filesOf(
+  sealed: SealedBucket,
+  moment: RestorePoint
+): ReadonlyMap<string, SavedFile> {
   const files = new Map<string, SavedFile>()
   for (const [key, { stream, value }] of moment.files) {
     const [name = '', row] = [textOf(fromMapKey(key.slice(1))), fromJson(value) as FileRow]
@@ -54,7 +57,7 @@ export function filesOf(sealed: SealedBucket, moment: Moment): ReadonlyMap<strin
 function lost({ bucket }: SealedBucket, name: string, part: string): never {
   throw new StoreError(
     'ERR_BACKUP_CORRUPT',
-    `The file ${name} (${part}) is damaged or missing in ${bucket.location}. ${mendFirst} If the server still ` +
+    `The file ${name} (${part}) is damaged or missing in ${bucket.location}. ${fixCauseFirst} If the server still ` +
       'has its folder, "dynamesh restore --check" beside it makes it send the file again. Otherwise ' +
       '"dynamesh restore --at now --skip-damaged" restores all else.',
     { details: { object: part } }

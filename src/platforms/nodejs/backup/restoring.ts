@@ -14,13 +14,13 @@ import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { someRows } from '../../../store/engine/disk/storage-state.ts'
 import { runOf } from '../../../store/peer/service/direct-link.ts'
 import { rowKinds } from '../../../store/backup/format.ts'
-import { untilFree } from '../../../store/backup/holding.ts'
-import { Moment } from '../../../store/backup/moment.ts'
-import { readNote, writeNote } from '../../../store/backup/note.ts'
-import { withPatientReads } from '../../../store/backup/patient-reads.ts'
+import { awaitLeaseExpiry } from '../../../store/backup/lease.ts'
+import { RestorePoint } from '../../../store/backup/restore-point.ts'
+import { readCheckpoint, writeCheckpoint } from '../../../store/backup/checkpoint.ts'
+import { withRetryingReads } from '../../../store/backup/retrying-reads.ts'
 import { withProgress } from '../../../store/backup/progress.ts'
-import { mustGoOn, timeText, type Reading } from '../../../store/backup/replay.ts'
-import { takeInBlocks } from '../../../store/backup/take-in.ts'
+import { throwIfAborted, timeText, type RestoreOptions } from '../../../store/backup/replay.ts'
+import { restoreBlocks } from '../../../store/backup/restore-blocks.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { markRestored } from '../../../store/support/restore-mark.ts'
 import { forEachConcurrently } from '../../../store/support/semaphore.ts'
@@ -34,11 +34,11 @@ import { SpillingRows } from './spilling-rows.ts'
 /** A moment that has been found, and whose entries and files are yet to be read. */
 export class Found {
   readonly cluster: string
-  readonly moment: Moment
-  readonly #reading: Reading
+  readonly moment: RestorePoint
+  readonly #reading: RestoreOptions
   #filesDone = 0
 
-  constructor(cluster: string, moment: Moment, reading: Reading) {
+  constructor(cluster: string, moment: RestorePoint, reading: RestoreOptions) {
     this.cluster = cluster
     this.moment = moment
     this.#reading = reading
@@ -52,7 +52,7 @@ export class Found {
   async eachFile(take: (name: string, file: SavedFile) => Promise<void>): Promise<void> {
     const { skipsDamage, gap } = this.#reading
     await forEachConcurrently(this.files(), 8, async ([name, file]) => {
-      mustGoOn(this.#reading)
+      throwIfAborted(this.#reading)
       await take(name, file).catch((error: unknown) => {
         if (!skipsDamage || !isStoreError(error) || error.code !== 'ERR_BACKUP_CORRUPT') throw error
         gap(`The file ${name} is damaged or missing. It was left out.`)
@@ -131,15 +131,15 @@ async function linkIfWhole(from: string, to: string, file: SavedFile): Promise<b
 /** `undefined` if there is no backup. */
 export async function findMoment(
   backup: BackupSettings,
-  wanted: Omit<Reading, 'sealed'> &
+  wanted: Omit<RestoreOptions, 'sealed'> &
     Pick<BackupStart, 'warn'> & { readonly cluster?: string | undefined }
 ): Promise<Found | undefined> {
   // A wrong setting fails here at once. Only a bucket that has answered is waited for.
   const direct = sealedBucketOf(backup)
   const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
-  const sealed = withPatientReads(direct, { ...wanted, clock: systemClock() })
+  const sealed = withRetryingReads(direct, { ...wanted, clock: systemClock() })
   const reading = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
-  const moment = cluster === undefined ? undefined : await Moment.read(reading)
+  const moment = cluster === undefined ? undefined : await RestorePoint.read(reading)
   return moment && new Found(cluster as string, moment, reading)
 }
 
@@ -151,7 +151,7 @@ async function lastMoment(start: BackupStart, cluster: string): Promise<Found | 
     const hasLabel = (await sealed.readLabel(cluster)) !== undefined
     const below = hasLabel ? undefined : await sealed.backupBelow(cluster)
     if (below !== undefined) throw tooHighError(location, below)
-    await untilFree({ ...start, sealed, clock })
+    await awaitLeaseExpiry({ ...start, sealed, clock })
     return findMoment(backup, { cluster, gap: warn, warn })
   }
   const describe = (): string => `This server has no data, and waits for the backup in ${location}.`
@@ -207,11 +207,11 @@ export async function takeInUnpacked(
     origin = 'chosen',
     ends,
     mark
-  } = JSON.parse(text ?? '{}') as Partial<Pick<Moment, 'origin' | 'ends' | 'mark'>>
+  } = JSON.parse(text ?? '{}') as Partial<Pick<RestorePoint, 'origin' | 'ends' | 'mark'>>
   // A copy that was restored only to be looked at gets no right to the streams.
-  if (backup !== undefined) await writeNote(runOf(peer).storage, { origin, replaces: ends })
+  if (backup !== undefined) await writeCheckpoint(runOf(peer).storage, { origin, replaces: ends })
   if (text === undefined) return false
-  await takeInBlocks(peer, readBackup(createReadStream(join(folder, appNames.restored))))
+  await restoreBlocks(peer, readBackup(createReadStream(join(folder, appNames.restored))))
   await markRestored(peer, mark)
   return true
 }
@@ -219,15 +219,15 @@ export async function takeInUnpacked(
 /** For a server of `dynamesh start` that has nothing, and knows nobody who has. */
 export async function restoreServer(start: BackupStart, peer: Peer): Promise<void> {
   const { storage } = runOf(peer)
-  const { isRestoring, noted } = await readNote(storage)
+  const { isRestoring, noted } = await readCheckpoint(storage)
   const isAlone = peer.members().every(({ self, durable }) => self || !durable)
   const isNew = noted === undefined && isAlone && (await someRows(storage, prefixes.row)) === 0
   const found = isRestoring || isNew ? await lastMoment(start, peer.cluster) : undefined
   if (found === undefined) return
-  await writeNote(storage, { isRestoring: true })
+  await writeCheckpoint(storage, { isRestoring: true })
   const blocks = found.moment.blocks(key => !key.startsWith(rowKinds.file))
-  await found.withProgress(start.warn, takeInBlocks(peer, blocks))
+  await found.withProgress(start.warn, restoreBlocks(peer, blocks))
   await markRestored(peer, found.moment.mark)
-  await writeNote(storage, { origin: found.moment.origin })
+  await writeCheckpoint(storage, { origin: found.moment.origin })
   start.warn(`The folder was empty. ${found.summary}`)
 }

@@ -6,7 +6,7 @@ import { systemClock } from '../../../adapters/system/system-clock.ts'
 import type { BackupStatus } from '../../../store/api/backup.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { runOf } from '../../../store/peer/service/direct-link.ts'
-import { readNote, writeNote } from '../../../store/backup/note.ts'
+import { readCheckpoint, writeCheckpoint } from '../../../store/backup/checkpoint.ts'
 import { BackupStream } from '../../../store/backup/stream.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { AppFiles } from './app-files.ts'
@@ -93,14 +93,14 @@ export async function startBackup(
 /** For a start without a backup. If the server had one, its next piece tells a restore of this gap. */
 export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): Promise<void> {
   const { storage } = runOf(peer)
-  const note = await readNote(storage)
+  const note = await readCheckpoint(storage)
   if (note.noted === undefined || note.hasGap === true) return
   warn(
     'This server had a continuous backup, and now runs without it. No moment from now on can be ' +
       'restored. If that is a mistake, set DYNAMESH_BACKUP again.'
   )
   // A full disk must not keep a server from starting.
-  await writeNote(storage, { ...note, hasGap: true }).catch(() => undefined)
+  await writeCheckpoint(storage, { ...note, hasGap: true }).catch(() => undefined)
 }
 
 /** The lock of this very folder proves that the process before has ended. That of a copy does not. */

@@ -9,8 +9,8 @@ import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
 import { startPeer as startOn } from '../../../../src/store/peer/service/start.ts'
-import { pieceName } from '../../../../src/store/backup/format.ts'
-import { readNote, writeNote } from '../../../../src/store/backup/note.ts'
+import { segmentName } from '../../../../src/store/backup/format.ts'
+import { readCheckpoint, writeCheckpoint } from '../../../../src/store/backup/checkpoint.ts'
 import { SealedBucket } from '../../../../src/store/backup/sealed-bucket.ts'
 import type { StreamTimes } from '../../../../src/store/support/bucket.ts'
 import { addressOf, startPeer } from '../../../setup/peers.ts'
@@ -175,7 +175,7 @@ test('a bucket that hangs holds up one waiter, and deletes that fail are told an
 test('a server that finds its next piece taken stops, and lets no waiter go on', async () => {
   const [{ clock, streamOf, objects }, peer] = [site(), await startPeer()]
   const [stream, told] = [await streamOf(peer), vi.fn<() => void>()]
-  const name = pieceName(1, (stream.tip?.last ?? 0) + 1)
+  const name = segmentName(1, (stream.tip?.last ?? 0) + 1)
   objects.set(name, { name, bytes: Uint8Array.of(1), storedAtMs: 0 })
   await set(peer, 'invoice', '7')
   void stream.backedUp().then(told)
@@ -236,11 +236,11 @@ test("a dead server's stream brings no deleted value back, and goes with the ret
 test('a copy of the folder that lacks a single piece is refused', async () => {
   const [{ streamOf }, peer] = [site(), await startPeer()]
   const [stream, { storage }] = [await streamOf(peer), runOf(peer)]
-  const ofCopy = await readNote(storage)
+  const ofCopy = await readCheckpoint(storage)
   await set(peer, 'a', 'invoice')
   await stream.drain()
   await stream.stop()
-  await writeNote(storage, ofCopy)
+  await writeCheckpoint(storage, ofCopy)
   await expect(streamOf(peer)).rejects.toThrow('has newer data')
 })
 

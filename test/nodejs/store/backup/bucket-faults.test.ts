@@ -2,8 +2,8 @@
 import { expect, test, vi } from 'vitest'
 import { StoreError } from '../../../../src/dynamo/core/errors.ts'
 import { names } from '../../../../src/store/backup/format.ts'
-import { untilFree } from '../../../../src/store/backup/holding.ts'
-import { withPatientReads } from '../../../../src/store/backup/patient-reads.ts'
+import { awaitLeaseExpiry } from '../../../../src/store/backup/lease.ts'
+import { withRetryingReads } from '../../../../src/store/backup/retrying-reads.ts'
 import { addressOf, startPeer } from '../../../setup/peers.ts'
 import { until } from '../../../setup/until.ts'
 import type { VirtualClock } from '../../../setup/virtual-clock.ts'
@@ -121,7 +121,7 @@ test("a takeover writes the bucket's clock once, and takes no slow answer for si
   vi.spyOn(sealed.bucket, 'list').mockImplementationOnce(
     prefix => new Promise(resolve => clock.schedule(50_000, () => resolve(real.list(prefix))))
   )
-  const waiting = untilFree({ sealed, clock, waitMs: 0, warn: () => {} })
+  const waiting = awaitLeaseExpiry({ sealed, clock, waitMs: 0, warn: () => {} })
   await expect(passing(clock, waiting)).rejects.toThrow(/Another server is running/)
   expect(replace.mock.calls.filter(([name]) => name === names.clock)).toHaveLength(1)
 })
@@ -129,7 +129,7 @@ test("a takeover writes the bucket's clock once, and takes no slow answer for si
 test('a restore waits for a bucket that is away, and calls no object missing for that', async () => {
   const { clock, sealed, link } = site()
   const warn = vi.fn<() => void>()
-  const { bucket } = withPatientReads(sealed, { clock, warn })
+  const { bucket } = withRetryingReads(sealed, { clock, warn })
   await bucket.replace('photo', Uint8Array.of(1))
   link.fails = /./
   await expect(passing(clock, bucket.read('photo'))).rejects.toThrow('It is refused')
@@ -146,6 +146,6 @@ test('a restore calls no object missing that is throttled for a minute', async (
     if (name === 'photo' && clock.monotonicMs() < endMs) throw slowDown
     return Uint8Array.of(1)
   })
-  const { bucket } = withPatientReads(sealed, { clock, warn: () => {} })
+  const { bucket } = withRetryingReads(sealed, { clock, warn: () => {} })
   expect(await passing(clock, bucket.read('photo'))).toEqual(Uint8Array.of(1))
 })

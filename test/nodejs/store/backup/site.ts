@@ -3,10 +3,10 @@ import { onTestFinished } from 'vitest'
 import { StoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { Peer } from '../../../../src/entry/nodejs.ts'
 import { SpillingRows } from '../../../../src/platforms/nodejs/backup/spilling-rows.ts'
-import { Moment } from '../../../../src/store/backup/moment.ts'
+import { RestorePoint } from '../../../../src/store/backup/restore-point.ts'
 import { SealedBucket } from '../../../../src/store/backup/sealed-bucket.ts'
 import { BackupStream } from '../../../../src/store/backup/stream.ts'
-import { takeInBlocks } from '../../../../src/store/backup/take-in.ts'
+import { restoreBlocks } from '../../../../src/store/backup/restore-blocks.ts'
 import {
   streamTimesDefault,
   type Bucket,
@@ -80,8 +80,8 @@ export function site(given: Partial<StreamTimes> = {}) {
     restored: async (atMs?: number) => {
       // So few bytes let most restores here begin in memory, and end in the temporary file.
       const reading = { sealed, atMs, gap: warn, newRowMap: () => new SpillingRows(1000) }
-      const [peer, moment] = [await startPeer(), await Moment.read(reading)]
-      await takeInBlocks(peer, (moment as Moment).blocks())
+      const [peer, moment] = [await startPeer(), await RestorePoint.read(reading)]
+      await restoreBlocks(peer, (moment as RestorePoint).blocks())
       return peer
     }
   }

@@ -1,8 +1,8 @@
 /** Two faults that outlast a request, each with its check: lost objects, and a machine that thaws. */
 import { isStoreError } from '../../../../../src/dynamo/core/errors.ts'
 import type { Clock } from '../../../../../src/dynamo/ports/clock.ts'
-import type { Tip } from '../../../../../src/store/backup/holding.ts'
-import { Moment } from '../../../../../src/store/backup/moment.ts'
+import type { Tip } from '../../../../../src/store/backup/lease.ts'
+import { RestorePoint } from '../../../../../src/store/backup/restore-point.ts'
 import { Sender } from '../../../../../src/store/backup/sender.ts'
 import type { BackupStream } from '../../../../../src/store/backup/stream.ts'
 import type { StreamTimes } from '../../../../../src/store/support/bucket.ts'
@@ -63,7 +63,10 @@ export class BucketChecks {
     if (tip === undefined) return false
     const gaps: string[] = []
     try {
-      const moment = await Moment.read({ sealed: this.#bucket.open(), gap: gap => gaps.push(gap) })
+      const moment = await RestorePoint.read({
+        sealed: this.#bucket.open(),
+        gap: gap => gaps.push(gap)
+      })
       for await (const _ of moment?.blocks() ?? []);
       return gaps.length === 0 && (moment?.ends[tip.id] ?? 0) >= tip.last
     } catch (error) {
@@ -97,7 +100,7 @@ export class BucketChecks {
           sender.abandon()
         },
         failed: error => scene.found('BROKE', String(error)),
-        note: async () => {},
+        checkpoint: async () => {},
         overdue: () => {},
         dropped: () => {}
       },

@@ -4,13 +4,13 @@ import type { PeerId } from '../../../../../src/dynamo/core/identifiers.ts'
 import { readBackup } from '../../../../../src/store/sync/device/backup-reader.ts'
 import { endEarlierTickets } from '../../../../../src/store/peer/operations/earlier-tickets.ts'
 import { runOf } from '../../../../../src/store/peer/service/direct-link.ts'
-import { untilFree } from '../../../../../src/store/backup/holding.ts'
-import { Moment } from '../../../../../src/store/backup/moment.ts'
-import { writeNote } from '../../../../../src/store/backup/note.ts'
-import { withPatientReads } from '../../../../../src/store/backup/patient-reads.ts'
+import { awaitLeaseExpiry } from '../../../../../src/store/backup/lease.ts'
+import { RestorePoint } from '../../../../../src/store/backup/restore-point.ts'
+import { writeCheckpoint } from '../../../../../src/store/backup/checkpoint.ts'
+import { withRetryingReads } from '../../../../../src/store/backup/retrying-reads.ts'
 import type { SealedBucket } from '../../../../../src/store/backup/sealed-bucket.ts'
 import { BackupStream } from '../../../../../src/store/backup/stream.ts'
-import { takeInBlocks } from '../../../../../src/store/backup/take-in.ts'
+import { restoreBlocks } from '../../../../../src/store/backup/restore-blocks.ts'
 import { streamTimesDefault } from '../../../../../src/store/support/bucket.ts'
 import { markRestored } from '../../../../../src/store/support/restore-mark.ts'
 import type { Process } from '../../rules/stage.ts'
@@ -97,8 +97,8 @@ export class Machine {
       warn: (line: string) => this.#scene.note(name, line)
     }
     if (this.#onRestored !== undefined) {
-      await untilFree(waiting)
-      await this.#restore(process, withPatientReads(sealed, waiting))
+      await awaitLeaseExpiry(waiting)
+      await this.#restore(process, withRetryingReads(sealed, waiting))
       this.#onRestored()
       this.#onRestored = undefined
     }
@@ -114,13 +114,13 @@ export class Machine {
 
   async #restore({ peer }: Process, sealed: SealedBucket): Promise<void> {
     const gap = (line: string): void => this.#scene.found('BROKE', `the stream has a gap: ${line}`)
-    const moment = await Moment.read({ sealed, gap })
+    const moment = await RestorePoint.read({ sealed, gap })
     if (moment === undefined) return gap('it is empty')
-    await takeInBlocks(
+    await restoreBlocks(
       peer,
       readBackup(moment.asBackup(peer.cluster, moment.blocksToRestore(replicaPolicy)))
     )
-    await writeNote(runOf(peer).storage, { origin: moment.origin })
+    await writeCheckpoint(runOf(peer).storage, { origin: moment.origin })
     await markRestored(peer, moment.mark)
   }
 }

@@ -1,4 +1,6 @@
-/** Keeps a restore of thousands of objects from starting over because one of them has failed. */
+/**
+ * Retries the downloads of a restore, so that one failure among thousands does not start it over.
+ */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { Bucket } from '../support/bucket.ts'
@@ -8,7 +10,7 @@ import { reasonOf } from '../support/text.ts'
 import { names } from './format.ts'
 import { SealedBucket } from './sealed-bucket.ts'
 
-export interface Patience {
+export interface RetryOptions {
   readonly clock: Clock
   readonly warn: (message: string) => void
   readonly signal?: AbortSignal | undefined
@@ -28,9 +30,9 @@ const isThrottled = (error: unknown): boolean =>
  * restore waits. If only the object keeps failing, it counts as missing, so the restore names it
  * and `--skip-damaged` leaves it out.
  */
-export function withPatientReads(
+export function withRetryingReads(
   { bucket, cipher }: SealedBucket,
-  { clock, warn, signal }: Patience
+  { clock, warn, signal }: RetryOptions
 ): SealedBucket {
   let isAway = false
   async function isAnswering(): Promise<boolean> {

@@ -1,4 +1,8 @@
-/** The slow work on a stream that a server holds: bases, merges, pruning, and verification. */
+/**
+ * The background loop of the lease holder: snapshots, compaction, pruning and verification. A
+ * snapshot is fuzzy: commits go on while it is read, and the segments of that time make it
+ * consistent.
+ */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamLogBytesMax } from '../../dynamo/core/limits.ts'
@@ -6,10 +10,10 @@ import type { Storage } from '../../dynamo/ports/storage.ts'
 import type { StreamTimes } from '../support/bucket.ts'
 import { Alarm } from './alarm.ts'
 import { deleted, names, type Row } from './format.ts'
-import { takeoverShares, type Claimant, type Tip } from './holding.ts'
-import { hasPieces, lastPieceOf, type Listed } from './listing.ts'
-import { Merger } from './merging.ts'
-import { writeNote } from './note.ts'
+import { takeoverShares, type LeaseCandidate, type Tip } from './lease.ts'
+import { hasSegments, lastSegmentOf, type ListedStream } from './listing.ts'
+import { Compactor } from './compaction.ts'
+import { writeCheckpoint } from './checkpoint.ts'
 import { damageIn } from './other-streams.ts'
 import type { Problems } from './problems.ts'
 import { cutoffOf, pruneOthers, pruneOwn } from './pruning.ts'
@@ -20,15 +24,15 @@ import { allRows, sendBlocks } from './stored-rows.ts'
 export interface StreamFiles {
   /** Sends all files that the bucket lacks, and gives the rows of all. */
   all(stream: number): Promise<Iterable<Row>>
-  /** Deletes the bytes that no moment since `oldestMs` needs. */
+  /** Deletes the bytes that no restore point since `oldestMs` needs. */
   prune(oldestMs: number, bucketNowMs: number): Promise<void>
   /** False if the bucket has lost a file. A long listing is left out unless it is due or demanded. */
   verify(isDemanded: boolean): Promise<boolean>
   readonly unsentSinceMs: number
 }
 
-export interface UpkeepParts {
-  readonly claimant: Claimant
+export interface MaintenanceDependencies {
+  readonly candidate: LeaseCandidate
   readonly cluster: string
   readonly times: StreamTimes
   readonly storage: Storage
@@ -37,57 +41,59 @@ export interface UpkeepParts {
   readonly files: StreamFiles | undefined
   readonly signal: AbortSignal
   readonly damaged: (key: Uint8Array) => void
-  readonly becameWhole: () => void
+  readonly snapshotCompleted: () => void
   readonly takenOver: () => void
 }
 
-type Task = 'base' | 'verify' | 'pruning'
+type Task = 'snapshot' | 'verify' | 'pruning'
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000]
-/** With more objects of pieces after a base, a new base is sent. */
+const hourMs = 3_600_000
+const dayMs = 86_400_000
+/** With more objects of segments after a snapshot, a new snapshot is sent. */
 const objectsMax = 90
 
-export class Upkeep {
-  /** Since when the storage may have commits that are in no piece. The next base has them. */
+export class Maintenance {
+  /** Since when the storage may have commits that are in no segment. The next snapshot has them. */
   gapSinceMs: number
-  readonly #parts: UpkeepParts
-  readonly #merger: Merger
+  readonly #dependencies: MaintenanceDependencies
+  readonly #compactor: Compactor
   readonly #alarm: Alarm
-  #base = { from: 0, sentAtMs: 0, rowBytes: 0, objects: [] as readonly string[] }
+  #snapshot = { from: 0, sentAtMs: 0, rowBytes: 0, objects: [] as readonly string[] }
   #gaps = 0
   /** Since the last verification that has found all. */
   #losses = 0
   #noted = 0
-  #lastPieceAtMs = 0
+  #lastSegmentAtMs = 0
   readonly #clockOffsetMs: number
-  /** Of the pieces since that base. */
+  /** Of the segments since that snapshot. */
   #rowBytes = 0
   readonly #dueMs = { verify: 0, pruning: 0 }
-  /** Who waits for a verification that has yet to begin, or for the base that it has asked for. */
+  /** Who waits for a verification that has yet to begin, or for the snapshot that it has asked for. */
   readonly #demands = new Set<(isWhole: boolean) => void>()
-  #isResting = false
+  #isIdle = false
 
-  constructor(parts: UpkeepParts, startedAtMs: number) {
-    const { claimant, sender, signal } = parts
-    this.#parts = parts
+  constructor(dependencies: MaintenanceDependencies, startedAtMs: number) {
+    const { candidate, sender, signal } = dependencies
+    this.#dependencies = dependencies
     this.gapSinceMs = startedAtMs
-    this.#clockOffsetMs = claimant.clock.wallMs() - claimant.clock.monotonicMs()
-    this.#merger = new Merger(claimant.sealed.bucket, sender.tip.id)
-    this.#alarm = new Alarm(claimant.clock)
+    this.#clockOffsetMs = candidate.clock.wallMs() - candidate.clock.monotonicMs()
+    this.#compactor = new Compactor(candidate.sealed.bucket, sender.tip.id)
+    this.#alarm = new Alarm(candidate.clock)
     signal.addEventListener('abort', () => this.#alarm.ring())
   }
 
-  sent({ last, head }: Tip, piece: Uint8Array, rowBytes: number): void {
-    // A restore of a moment ends at the first later piece, so a clock that was ahead needs a base.
-    if (head.atMs < this.#lastPieceAtMs) this.noticeGap(this.#parts.claimant.clock.monotonicMs())
-    this.#lastPieceAtMs = head.atMs
+  sent({ last, head }: Tip, segment: Uint8Array, rowBytes: number): void {
+    // A point-in-time restore ends at the first later segment, so a clock that was ahead needs a snapshot.
+    if (head.atMs < this.#lastSegmentAtMs)
+      this.noticeGap(this.#dependencies.candidate.clock.monotonicMs())
+    this.#lastSegmentAtMs = head.atMs
     this.#rowBytes += rowBytes
-    this.#merger.add(last, piece)?.catch(this.#mergeFailed)
-    if (this.#isResting) this.#alarm.ring()
+    this.#compactor.add(last, segment)?.catch(this.#compactionFailed)
+    if (this.#isIdle) this.#alarm.ring()
   }
 
-  readonly #mergeFailed = (error: unknown): void => {
-    this.#parts.problems.failed('pruning', error)
+  readonly #compactionFailed = (error: unknown): void => {
+    this.#dependencies.problems.failed('pruning', error)
     this.#dueMs.pruning = 0
   }
 
@@ -109,31 +115,31 @@ export class Upkeep {
   }
 
   async run(): Promise<void> {
-    const { claimant, signal, times } = this.#parts
-    const failures = { base: 0, verify: 0, pruning: 0 }
+    const { candidate, signal, times } = this.#dependencies
+    const failures = { snapshot: 0, verify: 0, pruning: 0 }
     while (!signal.aborted) {
       const work = this.#nextTask()
-      const leftMs = Math.min(...Object.values(this.#dueMs)) - claimant.clock.monotonicMs()
-      this.#isResting = work === undefined
+      const leftMs = Math.min(...Object.values(this.#dueMs)) - candidate.clock.monotonicMs()
+      this.#isIdle = work === undefined
       if (work === undefined) await this.#alarm.sleep(leftMs)
       else if (await this.#attempt(work)) failures[work] = 0
       else {
         if (work !== 'pruning') this.#answer([...this.#demands], false)
         const retryMs = backoffMs(++failures[work], {
           firstMs: times.takeoverMs * takeoverShares.retry,
-          longestMs: work === 'base' ? hourMs / 6 : hourMs
+          longestMs: work === 'snapshot' ? hourMs / 6 : hourMs
         })
-        if (work === 'base') await this.#alarm.sleep(retryMs)
-        else if (work === 'pruning') this.#dueMs.pruning = claimant.clock.monotonicMs() + retryMs
+        if (work === 'snapshot') await this.#alarm.sleep(retryMs)
+        else if (work === 'pruning') this.#dueMs.pruning = candidate.clock.monotonicMs() + retryMs
       }
     }
     this.#answer([...this.#demands], false)
   }
 
   #nextTask(): Task | undefined {
-    const nowMs = this.#parts.claimant.clock.monotonicMs()
+    const nowMs = this.#dependencies.candidate.clock.monotonicMs()
     if (this.#demands.size > 0 && this.gapSinceMs === Infinity) return 'verify'
-    if (this.#isBaseDue()) return 'base'
+    if (this.#isSnapshotDue()) return 'snapshot'
     return (['pruning', 'verify'] as const).find(task => this.#dueMs[task] <= nowMs)
   }
 
@@ -143,80 +149,85 @@ export class Upkeep {
 
   /** False if the work has to be tried again. */
   async #attempt(work: Task): Promise<boolean> {
-    const { problems, signal } = this.#parts
+    const { problems, signal } = this.#dependencies
     try {
-      if (work === 'base') await this.#sendBase()
+      if (work === 'snapshot') await this.#sendSnapshot()
       else await (work === 'verify' ? this.#verify() : this.#prune())
       problems.succeeded(work)
       return true
     } catch (error) {
       if (signal.aborted) return true
-      // The peer stops just before its stream. The last base and its pieces are still whole then.
+      // The peer stops just before its stream. The last snapshot and its segments are still whole then.
       if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
       // An outage is told once, and `bucketIsBack` verifies again.
-      if (work !== 'verify' || !problems.has('pieces')) problems.failed(work, error)
-      if (work === 'base') await this.#makeRoom().catch(() => undefined)
+      if (work !== 'verify' || !problems.has('segments')) problems.failed(work, error)
+      if (work === 'snapshot') await this.#freeSpace().catch(() => undefined)
       return false
     }
   }
 
-  /** A bucket that is full takes no base, so pruning must not wait for one. */
-  async #makeRoom(): Promise<void> {
-    const { claimant, sender } = this.#parts
-    const own = (await claimant.sealed.streams()).find(({ id }) => id === sender.tip.id)
-    if (own !== undefined) await pruneOwn(claimant, own, cutoffOf(claimant, own, this.#retentionMs))
+  /** A bucket that is full takes no snapshot, so pruning must not wait for one. */
+  async #freeSpace(): Promise<void> {
+    const { candidate, sender } = this.#dependencies
+    const own = (await candidate.sealed.streams()).find(({ id }) => id === sender.tip.id)
+    if (own !== undefined)
+      await pruneOwn(candidate, own, cutoffOf(candidate, own, this.#retentionMs))
   }
 
   /** A clock that has jumped ahead must not make the whole retention look old. */
   get #retentionMs(): number {
-    const [{ clock }, { retentionMs }] = [this.#parts.claimant, this.#parts.times]
+    const { clock } = this.#dependencies.candidate
+    const { retentionMs } = this.#dependencies.times
     return retentionMs + Math.max(clock.wallMs() - clock.monotonicMs() - this.#clockOffsetMs, 0)
   }
 
-  #isBaseDue(): boolean {
-    const { claimant, times, problems } = this.#parts
-    const ageMs = claimant.clock.monotonicMs() - this.#base.sentAtMs
-    const bytesMax = Math.min(streamLogBytesMax / 4 + 2 * this.#base.rowBytes, streamLogBytesMax)
+  #isSnapshotDue(): boolean {
+    const { candidate, times, problems } = this.#dependencies
+    const ageMs = candidate.clock.monotonicMs() - this.#snapshot.sentAtMs
+    const bytesMax = Math.min(
+      streamLogBytesMax / 4 + 2 * this.#snapshot.rowBytes,
+      streamLogBytesMax
+    )
     return (
       this.gapSinceMs !== Infinity ||
-      problems.has('base') ||
-      this.#merger.objects > objectsMax ||
+      problems.has('snapshot') ||
+      this.#compactor.objects > objectsMax ||
       this.#rowBytes > bytesMax ||
       (this.#rowBytes > 0 && ageMs > Math.min(dayMs, times.retentionMs))
     )
   }
 
-  /** Commits go on meanwhile. The pieces between `from` and `until` make the base one moment. */
-  async #sendBase(): Promise<void> {
-    const { claimant, storage, sender, files, signal } = this.#parts
-    const { sealed, clock } = claimant
-    // A bucket that loses each base at once must not get one after the other.
+  /** Commits go on meanwhile. The segments between `from` and `until` make the snapshot consistent. */
+  async #sendSnapshot(): Promise<void> {
+    const { candidate, storage, sender, files, signal } = this.#dependencies
+    const { sealed, clock } = candidate
+    // A bucket that loses each snapshot at once must not get one after the other.
     if (this.#losses > 1)
       await this.#alarm.sleep(backoffMs(this.#losses, { firstMs: 2000, longestMs: hourMs / 6 }))
     const gaps = this.#gaps
-    await this.note(sender.tip.last)
+    await this.checkpoint(sender.tip.last)
     const fileRows = (await files?.all(sender.tip.id)) ?? []
     const { id: stream, last: from } = await sender.cut()
     this.#rowBytes = 0
-    await this.#merger.startAnew().catch(this.#mergeFailed)
+    await this.#compactor.startAnew().catch(this.#compactionFailed)
     const rows = allRows(storage, fileRows, key => this.#damaged(key))
     const { blocks, objects, rowBytes } = await sendBlocks(sealed, { stream, from }, rows, signal)
-    await this.note(sender.tip.last)
+    await this.checkpoint(sender.tip.last)
     const { last: until, head } = await sender.cut()
     if (gaps !== this.#gaps) return
-    const name = names.base(stream, { from, until, atMs: head.atMs, blocks })
+    const name = names.snapshot(stream, { from, until, atMs: head.atMs, blocks })
     await sealed.bucket.replace(name, await sealed.cipher.seal(name, deleted))
     sender.facts.hasBase = true
-    this.#base = { from, sentAtMs: clock.monotonicMs(), rowBytes, objects: [...objects, name] }
+    this.#snapshot = { from, sentAtMs: clock.monotonicMs(), rowBytes, objects: [...objects, name] }
     this.#dueMs.pruning = 0
     if (gaps !== this.#gaps) return
     this.gapSinceMs = Infinity
-    this.#parts.becameWhole()
+    this.#dependencies.snapshotCompleted()
   }
 
-  /** A base must not lack a key in silence. The peer repairs or drops the row before the next try. */
+  /** A snapshot must not lack a key in silence. The peer repairs or drops the row before the next try. */
   #damaged(key: Uint8Array): never {
-    this.#parts.damaged(key)
+    this.#dependencies.damaged(key)
     throw new StoreError(
       'ERR_RECORD_CORRUPT',
       'A stored row is damaged. Check the disk. The earlier moments of the backup have that row.'
@@ -224,55 +235,57 @@ export class Upkeep {
   }
 
   /** Commits end in order, so after this one the sender knows of all that a scan has seen. */
-  async note(piece: number): Promise<void> {
-    const { storage, sender } = this.#parts
-    const noted = (this.#noted = Math.max(this.#noted, piece))
+  async checkpoint(segment: number): Promise<void> {
+    const { storage, sender } = this.#dependencies
+    const noted = (this.#noted = Math.max(this.#noted, segment))
     // A server with a full disk needs its backup all the more.
-    await writeNote(storage, { noted }).then(
+    await writeCheckpoint(storage, { noted }).then(
       () => (sender.facts.noted = noted),
       () => undefined
     )
   }
 
   async #prune(): Promise<void> {
-    const { claimant, sender, files, times } = this.#parts
-    this.#dueMs.pruning = claimant.clock.monotonicMs() + Math.min(hourMs, times.retentionMs)
+    const { candidate, sender, files, times } = this.#dependencies
+    this.#dueMs.pruning = candidate.clock.monotonicMs() + Math.min(hourMs, times.retentionMs)
     await this.#repairLabel()
     const streams = await this.#verify()
     const own = streams.find(({ id }) => id === sender.tip.id)
     if (own === undefined) return
-    const cutoff = cutoffOf(claimant, own, this.#retentionMs)
+    const cutoff = cutoffOf(candidate, own, this.#retentionMs)
     const others = streams.filter(stream => stream !== own)
-    await pruneOthers(claimant, others, cutoff)
-    const oldestMs = await pruneOwn(claimant, own, cutoff)
+    await pruneOthers(candidate, others, cutoff)
+    const oldestMs = await pruneOwn(candidate, own, cutoff)
     await files?.prune(oldestMs, cutoff.bucketNowMs)
   }
 
   async #repairLabel(): Promise<void> {
-    const [{ sealed }, { cluster }] = [this.#parts.claimant, this.#parts]
+    const { sealed } = this.#dependencies.candidate
+    const { cluster } = this.#dependencies
     if ((await sealed.readLabel(cluster)) === undefined) await sealed.createLabel(cluster)
   }
 
   /** Returns the bucket's streams, or none if this server's stream is not whole. */
-  async #verify(): Promise<readonly Listed[]> {
-    const { claimant, sender, files, times, problems } = this.#parts
-    const { sealed, clock } = claimant
+  async #verify(): Promise<readonly ListedStream[]> {
+    const { candidate, sender, files, times, problems } = this.#dependencies
+    const { sealed, clock } = candidate
     const demands = [...this.#demands]
     this.#dueMs.verify = clock.monotonicMs() + times.takeoverMs * takeoverShares.verify
     if (demands.length > 0) await this.#repairLabel()
     const { id, last } = sender.tip
-    const isWhole = (stream: Listed): boolean => stream.id === id && this.#isWhole(stream, last)
+    const isWhole = (stream: ListedStream): boolean =>
+      stream.id === id && this.#isWhole(stream, last)
     let streams = await sealed.streams()
-    // A listing can miss the pieces that are merged while it runs.
+    // A listing can miss the segments that are merged while it runs.
     if (!streams.some(isWhole)) streams = await sealed.streams()
-    if (streams.some(stream => stream.id === id && lastPieceOf(stream) > sender.tip.last + 1))
-      this.#parts.takenOver()
+    if (streams.some(stream => stream.id === id && lastSegmentOf(stream) > sender.tip.last + 1))
+      this.#dependencies.takenOver()
     else if (!streams.some(isWhole) || (await files?.verify(demands.length > 0)) === false)
       this.noticeLoss()
     else if (this.gapSinceMs === Infinity) {
       this.#losses = 0
       const damage = await damageIn(
-        claimant,
+        candidate,
         streams.filter(stream => stream.id !== id)
       )
       if (damage === undefined) problems.succeeded('others')
@@ -284,19 +297,21 @@ export class Upkeep {
     return []
   }
 
-  #isWhole(stream: Listed, last: number): boolean {
-    const { from, objects } = this.#base
-    const readable = [...stream.bases, ...stream.blocks].filter(one => one.isUnreadable !== true)
+  #isWhole(stream: ListedStream, last: number): boolean {
+    const { from, objects } = this.#snapshot
+    const readable = [...stream.snapshots, ...stream.blocks].filter(
+      one => one.isUnreadable !== true
+    )
     const there = new Set(readable.map(({ name }) => name))
-    return objects.every(name => there.has(name)) && hasPieces(stream, { first: from + 1, last })
+    return objects.every(name => there.has(name)) && hasSegments(stream, { first: from + 1, last })
   }
 
   noticeLoss(): void {
-    const { sealed, clock } = this.#parts.claimant
+    const { sealed, clock } = this.#dependencies.candidate
     const message =
       `Objects have gone from ${sealed.bucket.location}, or cannot be read, so they are sent again. ` +
       'Let nothing else delete or archive there, such as a lifecycle rule.'
-    this.#parts.problems.failed('base', new StoreError('ERR_BACKUP_CORRUPT', message))
+    this.#dependencies.problems.failed('snapshot', new StoreError('ERR_BACKUP_CORRUPT', message))
     this.#losses++
     this.noticeGap(clock.monotonicMs())
   }

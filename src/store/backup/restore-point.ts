@@ -1,4 +1,7 @@
-/** All streams of a bucket at one moment, as an ordinary backup and a list of files. */
+/**
+ * Point-in-time recovery: the state of all streams of a bucket at one time, read as the blocks of
+ * an ordinary backup and a list of files. The streams of several servers merge as replicas do.
+ */
 import type { ReplicaPolicy } from '../extension/policy.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -20,47 +23,51 @@ import type { Grave, Revocation } from '../../dynamo/protocol/wire/messages.ts'
 import type { RestoredBackup } from '../support/restore-mark.ts'
 import { BackupWriter, type BackupBlock, type BackupEntry } from '../sync/device/backup-format.ts'
 import { rowKinds, type Row } from './format.ts'
-import { endsOf, type Listed } from './listing.ts'
-import type { Origin, StreamEnds } from './note.ts'
-import { damage, Replay, timeText, type Reading } from './replay.ts'
+import { endsOf, type ListedStream } from './listing.ts'
+import type { Origin, StreamEnds } from './checkpoint.ts'
+import { damage, Replay, timeText, type RestoreOptions } from './replay.ts'
 
-export class Moment {
+export class RestorePoint {
   /** All commits up to this time are in it. */
   readonly atMs: number
-  /** The first moment that the bucket has. */
+  /** The oldest restore point that the bucket has. */
   readonly oldestMs: number
   readonly origin: Origin
   readonly ends: StreamEnds
   /** The rows of files, by their keys. It is whole, as `copies` is, once the blocks have been read. */
   readonly files: Map<string, { readonly stream: number; readonly value: Uint8Array }> = new Map()
   copies = 0
-  readonly #reading: Reading
+  readonly #options: RestoreOptions
   /** The newest first. */
   readonly #replays: readonly Replay[]
   /** By position. A server that died last week has values that the others have deleted since. */
   readonly #graves = new Map<string, StoredRecord>()
 
   /** `undefined` for a bucket without a stream. Throws `ERR_BACKUP_CORRUPT` and `ERR_NOT_FOUND`. */
-  static async read(reading: Reading): Promise<Moment | undefined> {
-    const streams = await reading.sealed.streams()
+  static async read(options: RestoreOptions): Promise<RestorePoint | undefined> {
+    const streams = await options.sealed.streams()
     if (streams.length === 0) return undefined
     const replays: Replay[] = []
     for (const stream of streams) {
-      const replay = await replayOf(reading, stream)
+      const replay = await replayOf(options, stream)
       if (replay !== undefined) replays.push(replay)
     }
-    if (replays.length === 0) throw tooEarlyError(reading, streams)
-    return new Moment(reading, streams, replays)
+    if (replays.length === 0) throw tooEarlyError(options, streams)
+    return new RestorePoint(options, streams, replays)
   }
 
-  private constructor(reading: Reading, streams: readonly Listed[], replays: readonly Replay[]) {
+  private constructor(
+    options: RestoreOptions,
+    streams: readonly ListedStream[],
+    replays: readonly Replay[]
+  ) {
     const timeOf = ({ reached }: Replay): number => reached?.atMs ?? 0
-    this.#reading = reading
+    this.#options = options
     this.#replays = replays.toSorted((one, other) => timeOf(other) - timeOf(one))
     this.atMs = Math.max(...replays.map(timeOf))
     this.oldestMs = oldestMsOf(streams)
     this.ends = endsOf(streams)
-    this.origin = reading.atMs === undefined ? this.ends : 'chosen'
+    this.origin = options.atMs === undefined ? this.ends : 'chosen'
   }
 
   /** For `markRestored`, once the blocks have been read. Devices check their work since that time. */
@@ -86,27 +93,27 @@ export class Moment {
 
   /** The same, with the latest revocations, and the latest state of the keys that the policy names. */
   async *blocksToRestore(policy: ReplicaPolicy): AsyncGenerator<BackupBlock> {
-    const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#reading
+    const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#options
     const isFromLast = (key: string): boolean =>
       atMs !== undefined && !takesOldAccounts && restorePointOf(policy, key) === 'latest'
     yield* this.blocks(key => !isFromLast(key))
     if (atMs === undefined) return
     let isWhole = true
     const gap = (): void => void (isWhole = false)
-    const last = await Moment.read({ sealed, newRowMap, skipsDamage: true, gap })
+    const last = await RestorePoint.read({ sealed, newRowMap, skipsDamage: true, gap })
     yield* last?.blocks(key => isFromLast(key) || restorePointOf(policy, key) === 'both') ?? []
     if (isWhole) return
-    this.#reading.gap(
+    this.#options.gap(
       'The later moments have a gap. Erase again whom you have erased since. Logins and passwords that were ended since may work again.'
     )
     // The gap must not cost anybody her account.
-    yield* (await Moment.read({ ...this.#reading, gap }))?.blocks(isFromLast) ?? []
+    yield* (await RestorePoint.read({ ...this.#options, gap }))?.blocks(isFromLast) ?? []
   }
 
   /** The bytes of a backup file. */
   async *asBackup(cluster: string, blocks: AsyncIterable<BackupBlock>): AsyncGenerator<Uint8Array> {
     const writer = new BackupWriter()
-    // The pieces have no cluster time, so only the wall clock tells this backup's age.
+    // The segments have no cluster time, so only the wall clock tells this backup's age.
     yield writer.head({ cluster, wallMs: this.atMs, clusterMs: this.atMs, copies: 0 })
     for await (const { entries, ...others } of blocks) yield writer.block(entries, others)
     yield writer.block([])
@@ -165,7 +172,8 @@ class OpenBlock {
   take(): readonly BackupBlock[] {
     if (this.#count === 0) return []
     this.#bytes = 0
-    const [entries, graves] = [this.entries.splice(0), this.graves.splice(0)]
+    const entries = this.entries.splice(0)
+    const graves = this.graves.splice(0)
     return [{ entries, graves, revocations: this.revocations.splice(0) }]
   }
 }
@@ -179,36 +187,41 @@ function entriesOf(replay: Replay, key: Uint8Array, stored: StoredRecord): reado
 }
 
 /** `undefined` for a stream that had not begun at that moment, or had been retired. */
-async function replayOf(reading: Reading, stream: Listed): Promise<Replay | undefined> {
-  const { sealed, atMs = Infinity, gap } = reading
+async function replayOf(
+  options: RestoreOptions,
+  stream: ListedStream
+): Promise<Replay | undefined> {
+  const { sealed, atMs = Infinity, gap } = options
   const head = await sealed.lastHead(stream)
   if (head?.mark === 'retired' && head.atMs <= atMs) return undefined
-  // After a start with a clock that was behind, a later base has an earlier time.
-  const bases =
-    atMs === Infinity ? stream.bases : stream.bases.toSorted((one, other) => one.atMs - other.atMs)
-  const base = bases.findLast(one => one.atMs <= atMs)
-  if (base !== undefined) {
-    const replay = new Replay(reading, stream, base)
-    await replay.readPieces()
+  // After a start with a clock that was behind, a later snapshot has an earlier time.
+  const snapshots =
+    atMs === Infinity
+      ? stream.snapshots
+      : stream.snapshots.toSorted((one, other) => one.atMs - other.atMs)
+  const snapshot = snapshots.findLast(one => one.atMs <= atMs)
+  if (snapshot !== undefined) {
+    const replay = new Replay(options, stream, snapshot)
+    await replay.readSegments()
     return replay
   }
-  if (stream.bases.length > 0) {
-    if (stream.spans[0]?.first !== 1) throw tooEarlyError(reading, [stream])
+  if (stream.snapshots.length > 0) {
+    if (stream.spans[0]?.first !== 1) throw tooEarlyError(options, [stream])
   } else if (head?.hasBase === false)
     gap(`The server ${head.holder} has never sent all its data, so its stream was left out.`)
-  else damage(reading, `The base of streams/${stream.id}`)
+  else damage(options, `The base of streams/${stream.id}`)
   return undefined
 }
 
-/** A stream that was pruned bounds the moments, and one that began later does not. */
-function oldestMsOf(streams: readonly Listed[]): number {
-  const startsOf = (some: readonly Listed[]): number[] =>
-    some.flatMap(({ bases }) => bases[0]?.atMs ?? [])
+/** A stream that was pruned limits the restore points, and one that began later does not. */
+function oldestMsOf(streams: readonly ListedStream[]): number {
+  const startsOf = (some: readonly ListedStream[]): number[] =>
+    some.flatMap(({ snapshots }) => snapshots[0]?.atMs ?? [])
   const pruned = streams.filter(({ spans }) => spans[0]?.first !== 1)
   return Math.max(Math.min(...startsOf(streams)), ...startsOf(pruned))
 }
 
-function tooEarlyError({ sealed }: Reading, streams: readonly Listed[]): StoreError {
+function tooEarlyError({ sealed }: RestoreOptions, streams: readonly ListedStream[]): StoreError {
   const { location } = sealed.bucket
   const firstMs = oldestMsOf(streams)
   return new StoreError(

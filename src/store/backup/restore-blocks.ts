@@ -1,4 +1,4 @@
-/** Fills a new server with a moment of the streams. */
+/** Writes the blocks of a backup into the storage of a new server. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../api/peer.ts'
 import type { BackupBlock } from '../sync/device/backup-format.ts'
@@ -8,7 +8,7 @@ import { isMemberRun } from '../engine/driver/run.ts'
 import { runOf } from '../peer/service/direct-link.ts'
 
 /** Unlike an import, it pauses no actions and waits for no owner, since the server is alone. */
-export async function takeInBlocks(peer: Peer, blocks: AsyncIterable<BackupBlock>): Promise<void> {
+export async function restoreBlocks(peer: Peer, blocks: AsyncIterable<BackupBlock>): Promise<void> {
   const run = runOf(peer)
   if (!isMemberRun(run)) throw new StoreError('ERR_USAGE', 'Only a server can be restored.')
   for await (const { entries, revocations, graves } of blocks) {

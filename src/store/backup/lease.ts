@@ -1,17 +1,17 @@
 /**
- * Decides which stream a server may write. A server takes a stream by creating its next piece, so
- * the next piece of the server before it is refused by the bucket.
+ * The lease that gives a stream one writer. A server acquires it by conditionally creating the
+ * stream's next segment. That fences the previous holder, whose next upload the bucket refuses.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import { pause } from '../support/pause.ts'
-import { names, pieceName, type PieceHead } from './format.ts'
-import { lastPieceOf, streamsIn, type Listed } from './listing.ts'
-import type { Note } from './note.ts'
+import { names, segmentName, type SegmentHead } from './format.ts'
+import { lastSegmentOf, streamsIn, type ListedStream } from './listing.ts'
+import type { Checkpoint } from './checkpoint.ts'
 import { foreignError, heldError, olderError, outdatedRestoreError } from './refusals.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
 
-/** As parts of `takeoverMs`. A holder that was cut off from the bucket retries while a rival looks. */
+/** Intervals as fractions of the lease's duration, `takeoverMs`. A holder retries while a rival looks. */
 export const takeoverShares = {
   heartbeat: 1 / 3,
   look: 1 / 9,
@@ -19,17 +19,17 @@ export const takeoverShares = {
   verify: 4 / 3
 } as const
 
-const claimsMax = 5
+const attemptsMax = 5
 const rivalWriteMs = 500
 
 /** Where a stream ends. */
 export interface Tip {
   readonly id: number
   readonly last: number
-  readonly head: PieceHead
+  readonly head: SegmentHead
 }
 
-export interface Waiting {
+export interface LeaseWaitOptions {
   readonly sealed: SealedBucket
   readonly clock: Clock
   /** How long a holder that is alive gets to stop, as in a deploy. */
@@ -37,23 +37,26 @@ export interface Waiting {
   readonly warn: (message: string) => void
 }
 
-export interface Claimant extends Waiting {
-  readonly self: Pick<PieceHead, 'holder' | 'place' | 'takeoverMs'>
+export interface LeaseCandidate extends LeaseWaitOptions {
+  readonly self: Pick<SegmentHead, 'holder' | 'place' | 'takeoverMs'>
   readonly isMember: (peerId: string) => boolean
 }
 
-export async function tipsOf(sealed: SealedBucket, streams: readonly Listed[]): Promise<Tip[]> {
+export async function tipsOf(
+  sealed: SealedBucket,
+  streams: readonly ListedStream[]
+): Promise<Tip[]> {
   const tips: Tip[] = []
   for (const stream of streams) {
     const head = await sealed.lastHead(stream)
-    if (head !== undefined) tips.push({ id: stream.id, last: lastPieceOf(stream), head })
+    if (head !== undefined) tips.push({ id: stream.id, last: lastSegmentOf(stream), head })
   }
   return tips
 }
 
 /** The bucket's clock tells for how long a holder has been silent. Throws `ERR_STORE_LOCKED`. */
-export async function untilFree(
-  { sealed, clock, waitMs, warn }: Waiting,
+export async function awaitLeaseExpiry(
+  { sealed, clock, waitMs, warn }: LeaseWaitOptions,
   isWanted: (tip: Tip) => boolean = () => true
 ): Promise<void> {
   const { bucket } = sealed
@@ -67,8 +70,9 @@ export async function untilFree(
     // The time that a slow listing takes is no silence of the holder.
     const waitedMs = clock.monotonicMs() - startMs
     if (first !== undefined) objects = await bucket.list(names.streams)
-    const [streams, nowMs] = [streamsIn(objects), bucketStartMs + waitedMs]
-    const hasGoneOn = ({ id, last }: Tip): boolean =>
+    const streams = streamsIn(objects)
+    const nowMs = bucketStartMs + waitedMs
+    const wasRenewed = ({ id, last }: Tip): boolean =>
       first?.some(tip => tip.id === id && tip.last === last) === false
     const isHeld = ({ id, head: { mark, takeoverMs } }: Tip): boolean => {
       if (mark === 'stopped' || mark === 'retired') return false
@@ -78,9 +82,9 @@ export async function untilFree(
     }
     const held = (await tipsOf(sealed, streams)).filter(isWanted).filter(isHeld)
     const takeoverMs = Math.max(...held.map(({ head }) => head.takeoverMs))
-    if (held.some(hasGoneOn) && waitedMs >= waitMs) throw heldError(bucket.location)
+    if (held.some(wasRenewed) && waitedMs >= waitMs) throw heldError(bucket.location)
     // A bucket whose clock was set back must not keep a lost server's stream for ever.
-    if (!held.some(hasGoneOn) && waitedMs > takeoverMs) return
+    if (!held.some(wasRenewed) && waitedMs > takeoverMs) return
     if (first === undefined)
       warn(
         `Another server has been writing the backup in ${bucket.location}. Waiting until it has ` +
@@ -92,30 +96,35 @@ export async function untilFree(
 }
 
 /** Throws `ERR_STORE_LOCKED` if this server may write no stream here. */
-export async function claimStream(
-  claimant: Claimant,
-  note: Note,
+export async function acquireLease(
+  candidate: LeaseCandidate,
+  checkpoint: Checkpoint,
   mark: 'resumed' | 'late'
 ): Promise<Tip> {
-  const { sealed, self, clock } = claimant
+  const { sealed, self, clock } = candidate
   const isOfOthers = ({ head }: Tip): boolean =>
     head.holder !== self.holder || head.place !== self.place
-  for (let [hasWaited, claims] = [false, 0]; claims < claimsMax;) {
+  let hasWaited = false
+  for (let attempts = 0; attempts < attemptsMax;) {
     const streams = await sealed.streams()
     const tips = (await tipsOf(sealed, streams)).filter(({ head }) => head.mark !== 'retired')
-    const taken = streamsToTake(claimant, note, tips)
+    const taken = streamsToTake(candidate, checkpoint, tips)
     // A restore of the last moment has waited before it began.
-    if (!hasWaited && typeof note.origin !== 'object' && taken.some(isOfOthers)) {
-      await untilFree(claimant, tip => isOfOthers(tip) && taken.some(({ id }) => id === tip.id))
+    if (!hasWaited && typeof checkpoint.origin !== 'object' && taken.some(isOfOthers)) {
+      await awaitLeaseExpiry(
+        candidate,
+        tip => isOfOthers(tip) && taken.some(({ id }) => id === tip.id)
+      )
       hasWaited = true
       continue
     }
     const [own = { id: (streams.at(-1)?.id ?? 0) + 1, last: 0 }, ...others] = taken
-    const opened = await fence(claimant, own, note.origin === 'chosen' ? 'replaced' : mark)
-    const closed = opened && (await Promise.all(others.map(one => fence(claimant, one, 'stopped'))))
+    const opened = await fence(candidate, own, checkpoint.origin === 'chosen' ? 'replaced' : mark)
+    const closed =
+      opened && (await Promise.all(others.map(one => fence(candidate, one, 'stopped'))))
     if (opened !== undefined && closed?.includes(undefined) === false) return opened
     hasWaited = false
-    claims++
+    attempts++
     await pause(clock, self.takeoverMs * takeoverShares.retry)
   }
   throw heldError(sealed.bucket.location)
@@ -123,8 +132,8 @@ export async function claimStream(
 
 /** The server goes on with the first, and ends the others. With none, it begins a new stream. */
 function streamsToTake(
-  { self, isMember, sealed }: Claimant,
-  { origin, replaces, noted = 0 }: Note,
+  { self, isMember, sealed }: LeaseCandidate,
+  { origin, replaces, noted = 0 }: Checkpoint,
   tips: readonly Tip[]
 ): readonly Tip[] {
   const { location } = sealed.bucket
@@ -142,25 +151,25 @@ function streamsToTake(
 }
 
 /**
- * Takes the next piece from the stream's holder. A bucket without conditional writes gets two
- * pieces, since a write that is under way may overwrite the first.
+ * Takes the next segment from the stream's holder. A bucket without conditional writes gets two
+ * segments, since a write that is under way may overwrite the first.
  */
 async function fence(
-  claimant: Claimant,
+  candidate: LeaseCandidate,
   end: Omit<Tip, 'head'> & Partial<Tip>,
-  mark: PieceHead['mark']
+  mark: SegmentHead['mark']
 ): Promise<Tip | undefined> {
-  const first = await append(claimant, end, mark)
-  if (first === undefined || !claimant.sealed.ignoresConditions) return first
+  const first = await append(candidate, end, mark)
+  if (first === undefined || !candidate.sealed.ignoresConditions) return first
   // A second `resumed` would tell a restore of a crash.
-  return append(claimant, first, mark === 'resumed' ? undefined : mark)
+  return append(candidate, first, mark === 'resumed' ? undefined : mark)
 }
 
-/** Adds a piece without rows. `undefined` if another process was faster. */
+/** Adds a segment without rows. `undefined` if another process was faster. */
 export async function append(
-  { sealed, clock, self }: Claimant,
+  { sealed, clock, self }: LeaseCandidate,
   { id, last, head: before }: Omit<Tip, 'head'> & Partial<Tip>,
-  mark: PieceHead['mark'],
+  mark: SegmentHead['mark'],
   atMs: number = timeAfter(before?.atMs ?? 0, clock)
 ): Promise<Tip | undefined> {
   const head = {
@@ -170,9 +179,9 @@ export async function append(
     hasBase: before?.hasBase === true,
     mark
   }
-  const name = pieceName(id, last + 1)
+  const name = segmentName(id, last + 1)
   const bytes = await sealed.sealRows(name, head, [])
-  if (!(await sealed.createPiece(id, last + 1, bytes))) return undefined
+  if (!(await sealed.createSegment(id, last + 1, bytes))) return undefined
   if (sealed.ignoresConditions) {
     // Two servers that start at once both find the name free. The later write wins.
     await pause(clock, Math.min(self.takeoverMs * takeoverShares.retry, rivalWriteMs))
@@ -182,7 +191,7 @@ export async function append(
   return { id, last: last + 1, head }
 }
 
-/** Each piece has a time of its own. But a clock that was far ahead must not mark all later pieces. */
+/** Each segment has a time of its own. But a clock that was far ahead must not mark all later segments. */
 export function timeAfter(beforeMs: number, clock: Clock): number {
   const nowMs = Math.floor(clock.wallMs())
   return beforeMs - nowMs > 60_000 ? nowMs : Math.max(nowMs, beforeMs + 1)

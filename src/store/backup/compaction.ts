@@ -1,0 +1,67 @@
+/**
+ * Tiered compaction: 30 segments become one object, 30 of those become one, and so on. Segments are
+ * only concatenated, so no restore point is lost. They come from memory, so nothing is downloaded.
+ */
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { streamObjectBytes } from '../../dynamo/core/limits.ts'
+import type { Bucket } from '../support/bucket.ts'
+import { names, type Span } from './format.ts'
+
+interface BufferedObject extends Span {
+  readonly level: number
+  readonly bytes: Uint8Array
+}
+
+const objectsPerMerge = 30
+
+export class Compactor {
+  /** The objects of segments that were written, less those that merges have replaced. */
+  objects = 0
+  readonly #bucket: Bucket
+  readonly #stream: number
+  #buffered: BufferedObject[] = []
+
+  constructor(bucket: Bucket, stream: number) {
+    this.#bucket = bucket
+    this.#stream = stream
+  }
+
+  /** Takes each segment that was sent. Returns the merge that it has begun, if any. */
+  add(number: number, segment: Uint8Array): Promise<void> | undefined {
+    this.objects++
+    const buffered = this.#buffered
+    buffered.push({ first: number, last: number, level: 0, bytes: segment })
+    const isFull = buffered.reduce((sum, { bytes }) => sum + bytes.length, 0) >= streamObjectBytes
+    if (isFull) return this.#merge(0)
+    // Like a carry in an addition: a full level becomes one object, which may fill the next level.
+    let start = buffered.length - 1
+    let level = 0
+    while (buffered[start - objectsPerMerge + 1]?.level === level) {
+      start -= objectsPerMerge - 1
+      level++
+    }
+    return level > 0 ? this.#merge(start, level) : undefined
+  }
+
+  /** An object with segments from before and after a snapshot would outlast the retention of the first. */
+  startAnew(): Promise<void> {
+    const merging = this.#merge(0)
+    this.objects = 0
+    return merging
+  }
+
+  /** Without a level, the merged object is final, and leaves the memory. */
+  async #merge(start: number, level?: number): Promise<void> {
+    const parts = this.#buffered.splice(start)
+    if (parts.length < 2) return
+    const span = {
+      first: (parts[0] as BufferedObject).first,
+      last: (parts.at(-1) as BufferedObject).last
+    }
+    const bytes = concatBytes(...parts.map(part => part.bytes))
+    if (level !== undefined) this.#buffered.push({ ...span, level, bytes })
+    this.objects -= parts.length - 1
+    await this.#bucket.replace(names.segments(this.#stream, span), bytes)
+    await this.#bucket.delete(parts.map(part => names.segments(this.#stream, part)))
+  }
+}
