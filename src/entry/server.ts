@@ -18,6 +18,7 @@ import type { Peer } from '../store/api/peer.ts'
 import { namesUnder } from '../store/peer/operations/stored-names.ts'
 
 export { csvOf, type CsvOptions } from '../app/csv/write.ts'
+export { eraseEntry } from '../app/erasure/erase-entry.ts'
 export type { StartingJobs, StartJobOptions } from '../app/actions/job-starts.ts'
 export type {
   BackgroundOptions,

@@ -79,8 +79,8 @@ const folderOrder: Readonly<Record<string, readonly string[]>> = {
     'teams',
     'history',
     'derive',
-    'erasure',
     'jobs',
+    'erasure',
     'server',
     'testing'
   ],

@@ -1,0 +1,86 @@
+/** Erases one entry, and the copies of its values that the library has made. */
+import { logOf } from '../../dynamo/core/document-log.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { CollectionReads } from '../../store/api/collections.ts'
+import type { KeyPart } from '../../store/api/keys.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
+import { backedUp } from '../../store/extension/hooks.ts'
+import { trackAuthors, writingAs } from '../../store/extension/write-author.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { pause } from '../../store/support/pause.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { boundsOf, linesOf } from '../history/stored.ts'
+import { furtherKeysOf } from '../jobs/note.ts'
+import { digestOf, laneNamed, queueOf } from '../jobs/stored.ts'
+import { lastWritesMs } from '../members/erasing.ts'
+import { forEach } from '../members/memberships.ts'
+
+/**
+ * Deletes an entry together with its history and its shared text, as a data protection request
+ * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
+ * earlier changes that still wait. The files that the entry refers to stay. If it rejects, call it
+ * again.
+ *
+ * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
+ *
+ * @example await eraseEntry(items, 'milk')
+ */
+export async function eraseEntry(
+  collection: Pick<CollectionReads<unknown>, 'peer' | 'list'>,
+  id: string
+): Promise<void> {
+  if (!('peer' in Object(collection)) || typeof id !== 'string')
+    throw new StoreError('ERR_OPTIONS', 'eraseEntry needs a collection, and the id of an entry.')
+  const peer = collection.peer as Peer
+  // The coordinator records every delete whose author does not say that it is an erasure.
+  trackAuthors()
+  await writingAs({ via: 'erasure' }, async () => {
+    const { hadEvents } = await eraseOnce(peer, collection.list, id)
+    // A history record may still be on its way: from a change event, or from another server.
+    if (!hadEvents && peer.members().every(({ self }) => self)) return
+    await pause(realSurroundings, lastWritesMs)
+    await eraseOnce(peer, collection.list, id)
+  })
+  // No device would repeat the erasure after a lost machine.
+  await backedUp(peer)
+}
+
+/** The entry makes change events, and those make history records, so they go in that order. */
+async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEvents: boolean }> {
+  const { read, write } = majorityOf(peer)
+  const key = keyBytes([list, id])
+  const { values, context } = await peer.get(key, read)
+  if (values.length > 0) await peer.delete(key, context, write)
+  await peer.deleteList(logOf(key), { w: write.w })
+
+  const [collection = ''] = list.split(/[:/]/)
+  const lane = laneNamed('change', collection, digestOf(list, id))
+  let hadEvents = false
+  await forEachIn(peer, queueOf(lane), { from: `${lane}:`, to: `${lane};` }, async event => {
+    hadEvents = true
+    for (const part of event.values.flatMap(first => furtherKeysOf(event.itemText ?? '', first)))
+      await peer.delete(part, null, { ...write, force: true })
+    await peer.delete(event.key, event.context, write)
+  })
+
+  await forEachIn(peer, linesOf(peer, list).list, boundsOf(list, id), async record => {
+    await peer.delete(record.key, record.context, write)
+  })
+  return { hadEvents }
+}
+
+async function forEachIn(
+  peer: Peer,
+  list: string,
+  bounds: { readonly from: string; readonly to: string },
+  visit: (entry: RangeEntry) => Promise<void>
+): Promise<void> {
+  let from: KeyPart | undefined = bounds.from
+  while (from !== undefined) {
+    const page: RangeResult = await peer.range(list, { ...majorityOf(peer).read, ...bounds, from })
+    await forEach(page.entries, visit)
+    from = page.next
+  }
+}
