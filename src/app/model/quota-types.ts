@@ -2,7 +2,10 @@
 
 /** The option `space` of a model. With `{}`, space is counted, and only `setSpace` bounds it. */
 export interface SpaceBounds {
-  /** The bytes of a team's entries, shared text and files together. @default no bound */
+  /**
+   * The bytes of a team's entries, shared text and files together. Its history may take as many again.
+   * @default no bound
+   */
   readonly teamBytesMax?: number | undefined
   /** The same for a user's private collections. @default no bound */
   readonly userBytesMax?: number | undefined

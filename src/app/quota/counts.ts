@@ -10,6 +10,7 @@ import type { Worker } from '../runtime/left-work.ts'
 import type { CheckedRules } from '../model/rules.ts'
 import { teamListName } from '../members/stored.ts'
 import { accountOf, declaredBytesMax, partsOfAccount, type AccountName } from './accounts.ts'
+import { HistoryQuota } from './history-quota.ts'
 import { Ledger, type Account } from './ledger.ts'
 import { measuredBytes, nameText, rolesIn, type MeasureParts } from './measure.ts'
 import { Recounts, type Doubt } from './recounts.ts'
@@ -41,6 +42,7 @@ export class Counts {
   filesOf: ((user: string) => Promise<FileGroups>) | undefined
   readonly #parts: MeasureParts
   readonly #recounts: Recounts
+  readonly #historyQuota: HistoryQuota
   /** The keys whose next change is counted already, with what to do when it is stored. */
   readonly #expected = new RecentMap<string, { changes: number; stored: () => void }>(expectedMax)
   readonly #seen = new WeakMap<Account, Seen>()
@@ -49,6 +51,7 @@ export class Counts {
     this.rules = parts.rules
     this.#parts = parts
     this.ledger = new Ledger(parts.peer, parts)
+    this.#historyQuota = new HistoryQuota(parts.peer)
     this.#recounts = new Recounts((name, doubt) => this.#count(name, doubt), parts)
     parts.peer.addEventListener('key:changed', ({ detail }) => this.#changed(detail.key), {
       signal: parts.signal
@@ -63,6 +66,14 @@ export class Counts {
 
   bytesMaxOf(name: AccountName): number | undefined {
     return this.ledger.get(name)?.row['bound']?.[1] ?? declaredBytesMax(this.rules, name)
+  }
+
+  /** Whether a new history record for an entry of this list may keep its values. */
+  hasHistorySpace(list: string): boolean {
+    const name = this.accountOf(list)
+    const account = name && this.ledger.get(name)
+    if (account === undefined) return true
+    return this.#historyQuota.hasSpace(account, this.bytesMaxOf(account.name) ?? Infinity)
   }
 
   /** A checked write is about to be stored. */
@@ -187,10 +198,10 @@ export class Counts {
     if (entries && files) seen.hasChanged = false
     if (files) for (const [cell] of cellsOf(account.row, '/')) users.add(cell.slice(1))
     const hasNewFiles = await this.#countFiles(account, users)
-    const hasNewCount = entries && (await this.#countEntries(account))
+    const hasNewCount = entries && (await this.#countStored(account))
     if (entries) seen.tookMs = realSurroundings.monotonicMs() - startMs
     // The row of a team also says that the team exists.
-    if (kind !== 'team' && account.bytes === 0) await ledger.drop(account)
+    if (kind !== 'team' && account.bytes + account.historyBytes === 0) await ledger.drop(account)
     else if (hasNewFiles || hasNewCount) await ledger.save(account)
   }
 
@@ -215,14 +226,19 @@ export class Counts {
     return account.own !== own
   }
 
+  /** True if a count has changed. */
+  async #countStored(account: Account): Promise<boolean> {
+    const hasNewCount = await this.#countEntries(account)
+    const historyBytes = await this.#measure(account, 'history')
+    if (historyBytes === account.historyBytes) return hasNewCount
+    account.set('history', historyBytes)
+    return true
+  }
+
   async #countEntries(account: Account): Promise<boolean> {
     const { subtracted } = this.#seenOf(account)
     const [before, storedBefore] = [account.entryBytes, subtracted.stored]
-    const teams = new Map<string, boolean>()
-    const measured = await measuredBytes(this.#parts, account.name, async team => {
-      if (!teams.has(team)) teams.set(team, await this.#isTeam(team))
-      return teams.get(team) === true
-    })
+    const measured = await this.#measure(account, 'entries')
     // The reads may have met or missed each write of the meantime. A count that fits both stays.
     const [estimate, added] = [account.entryBytes, account.entryBytes - before]
     // They may also have met an entry that came and went, or whose delete was not stored yet.
@@ -234,6 +250,14 @@ export class Counts {
     account.pending = 0
     account.set('count', count)
     return true
+  }
+
+  #measure({ name }: Account, what: 'entries' | 'history'): Promise<number> {
+    const teams = new Map<string, boolean>()
+    return measuredBytes(this.#parts, name, what, async team => {
+      if (!teams.has(team)) teams.set(team, await this.#isTeam(team))
+      return teams.get(team) === true
+    })
   }
 
   async #isTeam(team: string): Promise<boolean> {

@@ -50,6 +50,10 @@ export class Account {
     return this.entryBytes + this.#files
   }
 
+  get historyBytes(): number {
+    return this.row['history']?.[1] ?? 0
+  }
+
   get isCounted(): boolean {
     return 'count' in this.row
   }

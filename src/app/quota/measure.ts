@@ -3,6 +3,7 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { isHistory } from '../keys/history-names.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { listOf, teamOfName } from '../model/ids.ts'
 import type { CheckedRules } from '../model/rules.ts'
@@ -42,12 +43,16 @@ export async function rolesIn(peer: Peer, team: string): Promise<ReadonlyMap<str
 export async function measuredBytes(
   parts: MeasureParts,
   account: AccountName,
+  what: 'entries' | 'history',
   isTeam: (team: string) => Promise<boolean>
 ): Promise<number> {
   const { peer, rules, namesUnder, signal } = parts
   const rest = account.startsWith('founder:') ? anyGeneration : undefined
+  const prefixes = prefixesOf(rules, account).filter(
+    name => isHistory(name) === (what === 'history')
+  )
   let bytes = 0
-  for (const prefix of prefixesOf(rules, account))
+  for (const prefix of prefixes)
     for (const kind of ['lists', 'keys'] as const)
       for await (const name of namesUnder(peer, kind, utf8(prefix), signal, rest)) {
         const team = rest && teamOfName(toMapKey(name))

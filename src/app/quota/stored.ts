@@ -13,6 +13,7 @@ export type Cell = readonly [version: number, bytes: number | null]
  * - `count`: the entries, as last counted
  * - `+VERSION/SERVER`: what a server has added since the count of that version
  * - `/USER`: the files of a user, by the first segment of their paths
+ * - `history`: the history records, as last counted. They are no part of `count`
  * - `bound`: the bound of `setSpace`
  */
 export type Row = Readonly<Record<string, Cell>>

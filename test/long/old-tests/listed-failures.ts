@@ -15,6 +15,12 @@ export interface ListedFailure {
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
   '5009066': [
     {
+      file: 'test/nodejs/jobs/changes.test.ts',
+      titles: ['a history expires, counts for its team, and goes with it'],
+      kind: 'corrected',
+      reason: "It expects a history in its team's quota, where no delete could free any space."
+    },
+    {
       file: 'test/nodejs/session/handler.test.ts',
       titles: [
         'no user gets a ticket for the connected device of another, and naming an id takes nothing'

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { linesOf } from '../../../../src/app/history/stored.ts'
+import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import {
   defineAction,
   operateActions,
@@ -159,13 +160,13 @@ test('the largest entry reaches its hook whole', async () => {
   expect(lengths).toEqual([undefined, 900_000, 900_000, 900_000])
 })
 
-test('a history expires, counts for its team, and goes with it', async () => {
+test('a history expires, has a quota, and goes with its team', async () => {
   let calls = 0
   const { app, ada, lines } = await firmWith({ onChange: { jobs: () => (calls += 1) } })
   for (const notes of ['a'.repeat(20_000), 'short']) await edit(ada, { notes })
   await app.settled()
-  await until(async () => (await app.teams.spaceOf('firm')).bytes > 40_000)
-  await app.teams.setSpace('firm', 50_000)
+  await (app.teams as unknown as InnerTeamServer).enforcement.counts?.recount('team:firm')
+  await app.teams.setSpace('firm', 40_000)
   await edit(ada, { status: 'done' })
   expect((await lines())[2]).toMatchObject({ user: 'ada', fields: ['status'], lacksValues: true })
   const stored = async () => (await app.peer.range(linesOf(app.peer, 'jobs:firm').list)).entries

@@ -1,0 +1,42 @@
+/**
+ * The history of an account has a quota of its own, of the same size as the account's. No user can
+ * delete a history record, and each delete adds one, so in a shared quota no delete would free space.
+ *
+ * A full history refuses no write. Its new records lack their values, and the log warns of that.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { hooksOf } from '../../store/extension/hooks.ts'
+import { realSurroundings } from '../../store/support/surroundings.ts'
+import type { Account } from './ledger.ts'
+
+const nearlyFullShare = 0.8
+const repeatMs = 86_400_000
+const advice = 'Raise the quota with setSpace or in the option space, or shorten history.keepMs.'
+const warnings = {
+  nearlyFull: `A history has nearly reached its quota. Past it, new lines will lack their values. ${advice}`,
+  full: `A history has reached its quota, so new lines lack their values. ${advice}`
+}
+
+export class HistoryQuota {
+  readonly #peer: Peer
+  readonly #logged = new WeakMap<Account, { readonly warning: string; readonly atMs: number }>()
+
+  constructor(peer: Peer) {
+    this.#peer = peer
+  }
+
+  /** Is asked for each new record. */
+  hasSpace(account: Account, bytesMax: number): boolean {
+    const { name, historyBytes } = account
+    if (historyBytes < nearlyFullShare * bytesMax) return true
+    const isFull = historyBytes >= bytesMax
+    const warning = isFull ? warnings.full : warnings.nearlyFull
+    const last = this.#logged.get(account)
+    const atMs = realSurroundings.monotonicMs()
+    if (last?.warning !== warning || atMs - last.atMs >= repeatMs) {
+      this.#logged.set(account, { warning, atMs })
+      hooksOf(this.#peer).engine?.logger.warn(warning, { account: name, historyBytes, bytesMax })
+    }
+    return !isFull
+  }
+}

@@ -1,0 +1,97 @@
+/** A history beside a quota, and the erasure of one entry. */
+import { assert, expect, onTestFinished, test, vi } from 'vitest'
+import { queueLists } from '../../../../src/app/jobs/stored.ts'
+import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
+import { logOf } from '../../../../src/dynamo/core/document-log.ts'
+import type { ActionDefinitions } from '../../../../src/entry/actions.ts'
+import { eraseEntry } from '../../../../src/entry/server.ts'
+import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
+import { testApp, type TestAppOptions } from '../../../../src/entry/testing.ts'
+import { hooksOf } from '../../../../src/store/extension/hooks.ts'
+import { keyBytes } from '../../../../src/store/support/key-input.ts'
+import { boiler, model } from './firm.ts'
+
+const stored = { w: 1, sloppy: false }
+const large = { ...boiler, notes: 'x'.repeat(20_000) }
+
+async function firmWith(options: TestAppOptions<typeof model, ActionDefinitions> = {}) {
+  const app = await testApp({ model, ...options })
+  onTestFinished(app.stop)
+  await app.teams.found('ada', 'Plumbers', { id: 'firm' })
+  const ada = await app.logIn('ada')
+  const { jobs } = collectionsOf(app.peer, model).team('firm')
+  const { counts } = (app.teams as unknown as InnerTeamServer).enforcement
+  const usedBytes = async () => {
+    await app.settled()
+    await counts?.recount('team:firm')
+    return (await app.teams.spaceOf('firm')).bytes
+  }
+  return { app, jobs, adasJobs: collectionsOf(ada.peer, model).team('firm').jobs, usedBytes }
+}
+
+test('each delete frees space in a full team, whose history keeps the deleted values', async () => {
+  const { app, jobs, adasJobs, usedBytes } = await firmWith()
+  await app.teams.setSpace('firm', 60_000)
+  for (const id of ['a', 'b']) await adasJobs.put(id, large, stored)
+  await usedBytes()
+  await expect(adasJobs.put('c', large, stored)).rejects.toMatchObject({ code: 'ERR_REJECTED' })
+  await adasJobs.delete('a', stored)
+  expect(await usedBytes()).toBeLessThan(21_000)
+  await adasJobs.put('c', large, stored)
+  expect((await historyOf(jobs, 'a').lines())[0]).toMatchObject({ type: 'deleted', before: large })
+})
+
+test('the log warns before a history lacks values and when it does, and an erasure frees it', async () => {
+  const { app, jobs, adasJobs, usedBytes } = await firmWith()
+  const warn = vi.spyOn(hooksOf(app.peer).engine?.logger ?? assert.fail(), 'warn')
+  const lacksValues = async (id: string, job = boiler) => {
+    await usedBytes()
+    await adasJobs.put(id, job, stored)
+    await app.settled()
+    return (await historyOf(jobs, id).lines()).map(line => line.lacksValues === true)
+  }
+  await app.teams.setSpace('firm', 50_000)
+  await adasJobs.put('a', large, stored)
+  await adasJobs.delete('a', stored)
+  expect(await lacksValues('b', large)).toEqual([false])
+  for (const id of ['c', 'd']) expect(await lacksValues(id)).toEqual([true])
+  expect(warn.mock.calls).toMatchObject([
+    [expect.stringContaining('has nearly reached'), { account: 'team:firm' }],
+    [expect.stringContaining('has reached'), { account: 'team:firm' }]
+  ])
+  await eraseEntry(jobs, 'a')
+  expect(await lacksValues('e')).toEqual([false])
+})
+
+test('an erased entry leaves no history or shared text, and its neighbours keep theirs', async () => {
+  const { app, jobs } = await firmWith()
+  const archive = jobs.in('2026')
+  for (let visits = 0; visits < 120; visits++) await archive.put('a', { ...boiler, visits })
+  await archive.put('ab', boiler)
+  await jobs.put('a', boiler)
+  const log = logOf(keyBytes([archive.list, 'a']))
+  await app.peer.put([log, 'edit'], null, 'Gas smell')
+  await eraseEntry(archive, 'a')
+  await app.settled()
+  expect(await archive.keys()).toEqual(['ab'])
+  expect((await app.peer.range(log)).entries).toEqual([])
+  expect(await historyOf(archive, 'a').lines()).toEqual([])
+  expect(await historyOf(archive, 'ab').lines()).toHaveLength(1)
+  expect(await historyOf(jobs, 'a').lines()).toHaveLength(1)
+  await expect(eraseEntry(jobs, undefined as never)).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+})
+
+test('an erasure takes the values that wait for a failing hook, and calls no hook', async () => {
+  const hook = vi.fn<() => Promise<void>>().mockRejectedValue(new Error('The mailer is down.'))
+  const { app, jobs } = await firmWith({ onChange: { jobs: hook }, onError() {} })
+  const queued = async () =>
+    (await Promise.all(queueLists.map(list => app.peer.range(list)))).flatMap(page => page.entries)
+  for (const job of [boiler, large]) await jobs.put('a', job)
+  await app.settled()
+  expect(await queued()).toHaveLength(2)
+  await eraseEntry(jobs, 'a')
+  hook.mockClear()
+  await app.settled()
+  expect([await queued(), await historyOf(jobs, 'a').lines()]).toEqual([[], []])
+  expect(hook).not.toHaveBeenCalled()
+})
