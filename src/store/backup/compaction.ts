@@ -43,7 +43,10 @@ export class Compactor {
     return level > 0 ? this.#merge(start, level) : undefined
   }
 
-  /** An object with segments from before and after a snapshot would outlast the retention of the first. */
+  /**
+   * An object with segments from before and after a snapshot would outlast the retention of the
+   * first.
+   */
   startAnew(): Promise<void> {
     const merging = this.#merge(0)
     this.objects = 0

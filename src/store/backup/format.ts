@@ -32,7 +32,9 @@ export interface SegmentHead {
   readonly holder: string
   readonly place: string
   readonly takeoverMs: number
-  /** The holder's storage has this number in its checkpoint, so a storage with a lower one is older. */
+  /**
+   * The holder's storage has this number in its checkpoint, so a storage with a lower one is older.
+   */
   readonly noted: number
   /** True once the stream has had a snapshot. */
   readonly hasBase: boolean
@@ -57,7 +59,10 @@ export interface Span {
   readonly last: number
 }
 
-/** The storage was read after the segment `from` and before the segment `until`, whose time is `atMs`. */
+/**
+ * The storage was read after the segment `from` and before the segment `until`, whose time is
+ * `atMs`.
+ */
 export interface Snapshot {
   readonly from: number
   readonly until: number

@@ -11,7 +11,10 @@ import type { Checkpoint } from './checkpoint.ts'
 import { foreignError, heldError, olderError, outdatedRestoreError } from './refusals.ts'
 import type { SealedBucket } from './sealed-bucket.ts'
 
-/** Intervals as fractions of the lease's duration, `takeoverMs`. A holder retries while a rival looks. */
+/**
+ * Intervals as fractions of the lease's duration, `takeoverMs`. A holder retries while a rival
+ * looks.
+ */
 export const takeoverShares = {
   heartbeat: 1 / 3,
   look: 1 / 9,
@@ -191,7 +194,10 @@ export async function append(
   return { id, last: last + 1, head }
 }
 
-/** Each segment has a time of its own. But a clock that was far ahead must not mark all later segments. */
+/**
+ * Each segment has a time of its own. But a clock that was far ahead must not mark all later
+ * segments.
+ */
 export function timeAfter(beforeMs: number, clock: Clock): number {
   const nowMs = Math.floor(clock.wallMs())
   return beforeMs - nowMs > 60_000 ? nowMs : Math.max(nowMs, beforeMs + 1)

@@ -83,7 +83,8 @@ export class Maintenance {
   }
 
   sent({ last, head }: Tip, segment: Uint8Array, rowBytes: number): void {
-    // A point-in-time restore ends at the first later segment, so a clock that was ahead needs a snapshot.
+    // A point-in-time restore ends at the first later segment, so a clock that was ahead needs a
+    // snapshot.
     if (head.atMs < this.#lastSegmentAtMs)
       this.noticeGap(this.#dependencies.candidate.clock.monotonicMs())
     this.#lastSegmentAtMs = head.atMs
@@ -157,7 +158,8 @@ export class Maintenance {
       return true
     } catch (error) {
       if (signal.aborted) return true
-      // The peer stops just before its stream. The last snapshot and its segments are still whole then.
+      // The peer stops just before its stream. The last snapshot and its segments are still whole
+      // then.
       if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
       // An outage is told once, and `bucketIsBack` verifies again.
       if (work !== 'verify' || !problems.has('segments')) problems.failed(work, error)
@@ -225,7 +227,10 @@ export class Maintenance {
     this.#dependencies.snapshotCompleted()
   }
 
-  /** A snapshot must not lack a key in silence. The peer repairs or drops the row before the next try. */
+  /**
+   * A snapshot must not lack a key in silence. The peer repairs or drops the row before the next
+   * try.
+   */
   #damaged(key: Uint8Array): never {
     this.#dependencies.damaged(key)
     throw new StoreError(

@@ -7,7 +7,10 @@ import { names } from './format.ts'
 import type { LeaseCandidate } from './lease.ts'
 import { hasSegments, lastSegmentOf, type ListedStream } from './listing.ts'
 
-/** As far as names can tell. Only its writer knows how many objects the blocks of a snapshot have filled. */
+/**
+ * As far as names can tell. Only its writer knows how many objects the blocks of a snapshot have
+ * filled.
+ */
 function looksWhole(stream: ListedStream): boolean {
   const snapshot = stream.snapshots.at(-1)
   if (snapshot === undefined) return false

@@ -5,7 +5,9 @@ import type { ListedStream } from './listing.ts'
 
 const dayMs = 86_400_000
 
-/** An object has left the retention only if the clocks of the machine and of the bucket both say so. */
+/**
+ * An object has left the retention only if the clocks of the machine and of the bucket both say so.
+ */
 export interface Cutoff {
   readonly machineMs: number
   readonly bucketMs: number
@@ -41,12 +43,14 @@ export async function pruneOwn(
   let [oldest] = snapshots
   for (const snapshot of snapshots) {
     if (snapshot.storedAtMs <= bucketMs && snapshot.atMs <= machineMs) oldest = snapshot
-    // What follows a recent snapshot is recent too, whatever its date. A date in the future proves nothing.
+    // What follows a recent snapshot is recent too, whatever its date. A date in the future proves
+    // nothing.
     else if (snapshot.storedAtMs > bucketMs && snapshot.storedAtMs <= bucketNowMs) break
   }
   if (oldest === undefined) return 0
   const kept = new Set(snapshots.map(({ from }) => from).filter(from => from >= oldest.from))
-  // The segment 1 stays as long as the first snapshot. It tells a restore that there was nothing before.
+  // The segment 1 stays as long as the first snapshot. It tells a restore that there was nothing
+  // before.
   const isUnpruned = oldest === snapshots[0] && spans[0]?.first === 1
   let reached = isUnpruned ? 0 : oldest.from
   const needless = spans.filter(({ last }) => {

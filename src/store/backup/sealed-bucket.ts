@@ -128,7 +128,9 @@ export class SealedBucket {
     return joinFrames([await this.cipher.seal(name, encodeRows(head, rows))])
   }
 
-  /** False if another process has written this segment. An earlier attempt may have lost its answer. */
+  /**
+   * False if another process has written this segment. An earlier attempt may have lost its answer.
+   */
   async createSegment(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
     if (this.ignoresConditions) return this.#createBetweenReads(stream, number, bytes)
     const name = segmentName(stream, number)
@@ -154,7 +156,10 @@ export class SealedBucket {
     return (await this.bucket.read(segmentName(stream, number + 1))) === undefined
   }
 
-  /** The segments of an object from the number `first` on. A missing or damaged segment is `undefined`. */
+  /**
+   * The segments of an object from the number `first` on. A missing or damaged segment is
+   * `undefined`.
+   */
   async *segments(stream: number, span: Span, first: number): AsyncGenerator<Segment | undefined> {
     const frames = await this.frames(names.segments(stream, span))
     for (let number = first; number <= span.last; number++) {
