@@ -1,4 +1,7 @@
-/** Whose space a list, a key or a group of files takes. */
+/**
+ * Quota accounts: to which team or user a list, a key or a group of files is charged, and what an
+ * entry costs.
+ */
 import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite } from '../../dynamo/core/write-check.ts'
 import { withoutHistory } from '../keys/history-names.ts'
@@ -41,11 +44,14 @@ export function accountOf(
   name: string,
   isTeam: (team: string) => boolean
 ): AccountName | undefined {
+  // A name is COLLECTION:GROUP, which `:` and a subgroup or `/` and an id may follow.
   const [, collection = '', group = ''] = /^([^:/]*)(?::([^:/]*))?/.exec(name) ?? []
   if (isOpenToAll(rules, collection)) return 'public:'
   if (rules.private.has(collection)) return group === '' ? undefined : `user:${group}`
   if (!rules.teamCollections.has(collection)) return undefined
-  const [team, founder] = [teamOfName(name), /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(group)?.[1]]
+  const team = teamOfName(name)
+  // An id that a page has made begins with its founder's hash and her generation, in base 36.
+  const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(group)?.[1]
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
   return team === undefined ? undefined : `team:${team}`
 }

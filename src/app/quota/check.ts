@@ -1,4 +1,7 @@
-/** Refuses the write of a client that would take an account past its bound, and counts all others. */
+/**
+ * The quota validator. It rejects a client's write that would exceed the quota, and counts all
+ * others. A full account has a small overdraft, so that its users can still shorten their entries.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -11,21 +14,21 @@ import { fullReason, growthOf, keyCost, valuesOf, type AccountName } from './acc
 import type { Counts } from './counts.ts'
 import { nameText } from './measure.ts'
 
-/** What an account has taken beside its count. Each server notes that for itself, for a day. */
-interface Extras {
+/** What an account has taken beside its count. Each server tracks that for itself, for a day. */
+interface DailyUsage {
   readonly sinceMs: number
   /** The keys that were deleted. Each stays on the disks for a day, and is in no count. */
-  deleted: number
-  /** What edits have added past the bound. */
-  spare: number
+  tombstoneBytes: number
+  /** What edits have added past the quota. */
+  overdraftBytes: number
 }
 
 const dayMs = 86_400_000
 const accountsMax = 65_536
-/** An edit notes its device in the entry, so one that takes a word away may add this much. */
+/** An edit records its device in the entry, so one that takes a word away may add this much. */
 const editBytes = 128
-const spareBytesOf = (bytesMax: number): number => Math.max(bytesMax / 16, 4096)
-const deletedBytesOf = (bytesMax: number): number => Math.max(2 * bytesMax, 256 * 1024)
+const overdraftMaxOf = (bytesMax: number): number => Math.max(bytesMax / 16, 4096)
+const tombstoneBytesMaxOf = (bytesMax: number): number => Math.max(2 * bytesMax, 256 * 1024)
 
 const notLoaded: Verdict = {
   status: 'deferred',
@@ -37,33 +40,34 @@ const tooManyDeleted: Verdict = {
 }
 
 export function spaceJudge(counts: Counts): Judge {
-  const recent = new RecentMap<AccountName, Extras>(accountsMax)
+  const recent = new RecentMap<AccountName, DailyUsage>(accountsMax)
 
-  function extrasOf(name: AccountName): Extras {
-    const [last, nowMs] = [recent.get(name), realSurroundings.monotonicMs()]
+  function dailyUsageOf(name: AccountName): DailyUsage {
+    const last = recent.get(name)
+    const nowMs = realSurroundings.monotonicMs()
     if (last !== undefined && nowMs - last.sinceMs < dayMs) return last
-    const extras = { sinceMs: nowMs, deleted: 0, spare: 0 }
-    recent.set(name, extras)
-    return extras
+    const usage = { sinceMs: nowMs, tombstoneBytes: 0, overdraftBytes: 0 }
+    recent.set(name, usage)
+    return usage
   }
 
   function verdictOf(name: AccountName, write: CheckedWrite, growth: number): Verdict | undefined {
     if (growth > 0 && !counts.ledger.isLoaded) return notLoaded
     const bytesMax = counts.bytesMaxOf(name)
     if (bytesMax === undefined) return undefined
-    const extras = extrasOf(name)
+    const usage = dailyUsageOf(name)
     const isNewKey = write.before.siblings.length === 0
-    if (isNewKey && extras.deleted > deletedBytesOf(bytesMax)) return tooManyDeleted
-    const isPast = (counts.ledger.get(name)?.bytes ?? 0) + growth > bytesMax
-    if (isPast && growth > 0) {
-      if (!mayShrink(write) || extras.spare + growth > spareBytesOf(bytesMax)) {
+    if (isNewKey && usage.tombstoneBytes > tombstoneBytesMaxOf(bytesMax)) return tooManyDeleted
+    const isOverQuota = (counts.ledger.get(name)?.bytes ?? 0) + growth > bytesMax
+    if (isOverQuota && growth > 0) {
+      if (!mayShrink(write) || usage.overdraftBytes + growth > overdraftMaxOf(bytesMax)) {
         counts.refused(name)
         return { status: 'rejected', reason: fullReason(name, bytesMax) }
       }
-      extras.spare += growth
-    } else if (growth < 0) extras.spare = Math.max(extras.spare + growth, 0)
+      usage.overdraftBytes += growth
+    } else if (growth < 0) usage.overdraftBytes = Math.max(usage.overdraftBytes + growth, 0)
     if (write.written.value === undefined && (isNewKey || growth < 0))
-      extras.deleted += keyCost(write.key)
+      usage.tombstoneBytes += keyCost(write.key)
     return undefined
   }
 

@@ -1,4 +1,7 @@
-/** Keeps the ledger near the truth: it adds each checked write, and recounts after all other changes. */
+/**
+ * Usage accounting. Each validated write adjusts its account's counter at once. Any other change,
+ * such as an expiry or a back end's write, invalidates the counter, and a recount corrects it.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -12,15 +15,15 @@ import { teamListName } from '../members/stored.ts'
 import { accountOf, declaredBytesMax, partsOfAccount, type AccountName } from './accounts.ts'
 import { HistoryQuota } from './history-quota.ts'
 import { Ledger, type Account } from './ledger.ts'
-import { measuredBytes, nameText, rolesIn, type MeasureParts } from './measure.ts'
-import { Recounts, type Doubt } from './recounts.ts'
+import { measuredBytes, nameText, rolesIn, type MeasureDependencies } from './measure.ts'
+import { Recounts, type RecountScope } from './recounts.ts'
 import { addedPrefix, cellsOf } from './stored.ts'
 
 /** The bytes of a user's files, by their groups. */
 export type FileGroups = ReadonlyMap<string, number>
 
 /** What this process knows of an account. */
-interface Seen {
+interface LocalState {
   /** Since the last whole recount. */
   hasChanged: boolean
   /** What deletes have subtracted since the last recount, beside other servers. */
@@ -40,21 +43,21 @@ export class Counts {
   readonly ledger: Ledger
   /** Lists the storage. A server of `dynamesh start` has none, and leaves the files as they are. */
   filesOf: ((user: string) => Promise<FileGroups>) | undefined
-  readonly #parts: MeasureParts
+  readonly #dependencies: MeasureDependencies
   readonly #recounts: Recounts
   readonly #historyQuota: HistoryQuota
   /** The keys whose next change is counted already, with what to do when it is stored. */
   readonly #expected = new RecentMap<string, { changes: number; stored: () => void }>(expectedMax)
-  readonly #seen = new WeakMap<Account, Seen>()
+  readonly #local = new WeakMap<Account, LocalState>()
 
-  constructor(parts: MeasureParts & Worker) {
-    this.rules = parts.rules
-    this.#parts = parts
-    this.ledger = new Ledger(parts.peer, parts)
-    this.#historyQuota = new HistoryQuota(parts.peer)
-    this.#recounts = new Recounts((name, doubt) => this.#count(name, doubt), parts)
-    parts.peer.addEventListener('key:changed', ({ detail }) => this.#changed(detail.key), {
-      signal: parts.signal
+  constructor(dependencies: MeasureDependencies & Worker) {
+    this.rules = dependencies.rules
+    this.#dependencies = dependencies
+    this.ledger = new Ledger(dependencies.peer, dependencies)
+    this.#historyQuota = new HistoryQuota(dependencies.peer)
+    this.#recounts = new Recounts((name, scope) => this.#count(name, scope), dependencies)
+    dependencies.peer.addEventListener('key:changed', ({ detail }) => this.#changed(detail.key), {
+      signal: dependencies.signal
     })
   }
 
@@ -78,39 +81,40 @@ export class Counts {
 
   /** A checked write is about to be stored. */
   add(name: AccountName, { key, client, mayLag }: CheckedWrite, bytes: number): void {
-    const [id, account] = [toMapKey(key), this.#touched(name)]
+    const id = toMapKey(key)
+    const account = this.#touched(name)
     const bytesMax = this.bytesMaxOf(name) ?? Infinity
     // A write over HTTP is checked before it is made, and may then replace less than it was to.
-    const isSure = client !== this.#parts.peer.peerId
-    if (isSure) this.#expect(id, this.#seenOf(account), bytes)
+    const isSure = client !== this.#dependencies.peer.peerId
+    if (isSure) this.#expect(id, this.#localStateOf(account), bytes)
     this.ledger.add(account, isSure ? bytes : Math.max(bytes, 0), bytesMax)
     // Two servers may each subtract the same entry.
-    const seen = this.#seenOf(account)
-    if (mayLag && bytes < 0) seen.freed -= bytes
-    if ((!isSure && bytes <= 0) || seen.freed > bytesMax / 4)
-      this.#recounts.ask(name, { entries: true, isUrgent: true })
+    const local = this.#localStateOf(account)
+    if (mayLag && bytes < 0) local.freed -= bytes
+    if ((!isSure && bytes <= 0) || local.freed > bytesMax / 4)
+      this.#recounts.request(name, { entries: true, isUrgent: true })
   }
 
   /** Nobody should be refused for long by a count that is too high. */
   refused(name: AccountName): void {
-    if (this.#seenOf(this.ledger.open(name)).hasChanged)
-      this.#recounts.ask(name, { entries: true, files: true, isUrgent: true })
+    if (this.#localStateOf(this.ledger.open(name)).hasChanged)
+      this.#recounts.request(name, { entries: true, files: true, isUrgent: true })
   }
 
   /** `groups` are all that a user has, and those that she has just emptied. */
-  noteFiles(user: string, groups: FileGroups): void {
+  setFileUsage(user: string, groups: FileGroups): void {
     for (const [name, bytes] of this.#byAccount(groups)) {
       if (bytes === (this.ledger.get(name)?.row[`/${user}`]?.[1] ?? 0)) continue
       this.ledger.set(this.#touched(name), `/${user}`, bytes)
       // Another server may have taken a file of hers since the listing.
-      this.#recounts.ask(name, { user })
+      this.#recounts.request(name, { user })
     }
   }
 
   /** A file has come or gone, and nothing is known of the user's others. */
-  doubtFiles(user: string, group: string): void {
+  invalidateFiles(user: string, group: string): void {
     const name = this.accountOf(group)
-    if (name !== undefined) this.#recounts.ask(name, { user, isUrgent: true })
+    if (name !== undefined) this.#recounts.request(name, { user, isUrgent: true })
   }
 
   /** Resolves to `undefined` if there is no such team. */
@@ -119,36 +123,36 @@ export class Counts {
     await this.ledger.loaded
     const account = this.ledger.get(name)
     if (account?.isCounted !== true) await this.recount(name)
-    else if ((this.#seen.get(account)?.tookMs ?? 0) < quickMs) await this.#recounts.finish(name)
+    else if ((this.#local.get(account)?.tookMs ?? 0) < quickMs) await this.#recounts.finish(name)
     return this.ledger.get(name)
   }
 
   recount(name: AccountName): Promise<void> {
-    this.#recounts.ask(name, { entries: true, files: true })
+    this.#recounts.request(name, { entries: true, files: true })
     return this.#recounts.finish(name)
   }
 
   /** A crash may have lost the last additions, so the first change after a start has a recount. */
   #touched(name: AccountName): Account {
     const account = this.ledger.open(name)
-    if (!this.#seen.has(account))
-      this.#recounts.ask(name, { entries: true, files: true, isUrgent: !account.isCounted })
-    this.#seenOf(account).hasChanged = true
+    if (!this.#local.has(account))
+      this.#recounts.request(name, { entries: true, files: true, isUrgent: !account.isCounted })
+    this.#localStateOf(account).hasChanged = true
     return account
   }
 
-  #seenOf(account: Account): Seen {
-    const seen = this.#seen.get(account) ?? {
+  #localStateOf(account: Account): LocalState {
+    const local = this.#local.get(account) ?? {
       hasChanged: true,
       freed: 0,
       subtracted: { checked: 0, stored: 0 },
       tookMs: 0
     }
-    this.#seen.set(account, seen)
-    return seen
+    this.#local.set(account, local)
+    return local
   }
 
-  #expect(id: string, { subtracted }: Seen, bytes: number): void {
+  #expect(id: string, { subtracted }: LocalState, bytes: number): void {
     const checked = (subtracted.checked -= Math.min(bytes, 0))
     this.#expected.set(id, {
       changes: (this.#expected.get(id)?.changes ?? 0) + 1,
@@ -162,55 +166,62 @@ export class Counts {
     const expected = this.#expected.take(id)
     if (expected !== undefined) {
       expected.stored()
-      return --expected.changes > 0 ? this.#expected.set(id, expected) : undefined
+      expected.changes--
+      if (expected.changes > 0) this.#expected.set(id, expected)
+      return
     }
     const list = nameText(partsOf(key)?.[0] ?? key)
     const team = list.startsWith(`${teamListName}:`) ? teamOfName(list) : undefined
     if (team !== undefined) {
       // A team is founded or deleted.
-      if (id.endsWith('@about')) this.#doubt(`team:${team}`)
+      if (id.endsWith('@about')) this.#invalidate(`team:${team}`)
       return
     }
     const name = this.accountOf(list)
-    if (name !== undefined) this.#doubt(name)
+    if (name !== undefined) this.#invalidate(name)
   }
 
-  #doubt(name: AccountName): void {
+  #invalidate(name: AccountName): void {
     const account = this.ledger.get(name)
-    const seen = account && this.#seen.get(account)
-    if (seen !== undefined) seen.hasChanged = true
-    this.#recounts.ask(name, { entries: true, isUrgent: account?.isCounted !== true })
+    const local = account && this.#local.get(account)
+    if (local !== undefined) local.hasChanged = true
+    this.#recounts.request(name, { entries: true, isUrgent: account?.isCounted !== true })
   }
 
-  async #count(name: AccountName, doubt: Doubt): Promise<void> {
+  async #count(name: AccountName, scope: RecountScope): Promise<void> {
     const { ledger } = this
     await ledger.loaded
-    const [[kind, id], startMs] = [partsOfAccount(name), realSurroundings.monotonicMs()]
-    const roles = kind === 'team' ? await rolesIn(this.#parts.peer, id) : undefined
+    const [kind, id] = partsOfAccount(name)
+    const startMs = realSurroundings.monotonicMs()
+    const roles = kind === 'team' ? await rolesIn(this.#dependencies.peer, id) : undefined
     if (roles?.size === 0) {
       const gone = ledger.get(name)
       return gone && ledger.drop(gone)
     }
     const account = ledger.open(name)
-    const { entries, files, users } = account.isCounted ? doubt : this.#firstDoubt(doubt, id, roles)
-    const seen = this.#seenOf(account)
-    if (entries) seen.freed = 0
-    if (entries && files) seen.hasChanged = false
+    const { entries, files, users } = account.isCounted ? scope : this.#firstScope(scope, id, roles)
+    const local = this.#localStateOf(account)
+    if (entries) local.freed = 0
+    if (entries && files) local.hasChanged = false
     if (files) for (const [cell] of cellsOf(account.row, '/')) users.add(cell.slice(1))
     const hasNewFiles = await this.#countFiles(account, users)
     const hasNewCount = entries && (await this.#countStored(account))
-    if (entries) seen.tookMs = realSurroundings.monotonicMs() - startMs
+    if (entries) local.tookMs = realSurroundings.monotonicMs() - startMs
     // The row of a team also says that the team exists.
     if (kind !== 'team' && account.bytes + account.historyBytes === 0) await ledger.drop(account)
     else if (hasNewFiles || hasNewCount) await ledger.save(account)
   }
 
   /** Only a team has `roles`. */
-  #firstDoubt({ users }: Doubt, id: string, roles?: ReadonlyMap<string, string>): Doubt {
+  #firstScope(
+    { users }: RecountScope,
+    id: string,
+    roles?: ReadonlyMap<string, string>
+  ): RecountScope {
     // What a page has put into its new team has counted to the founder until now.
     const founder = `founder:${id.slice(0, 19)}` as const
     if (roles !== undefined && this.ledger.get(founder) !== undefined)
-      this.#recounts.ask(founder, { entries: true, files: true, isUrgent: true })
+      this.#recounts.request(founder, { entries: true, files: true, isUrgent: true })
     const members = [...(roles?.keys() ?? [])].map(segmentOfUser)
     return { entries: true, files: true, users: new Set([...users, ...members]) }
   }
@@ -236,11 +247,13 @@ export class Counts {
   }
 
   async #countEntries(account: Account): Promise<boolean> {
-    const { subtracted } = this.#seenOf(account)
-    const [before, storedBefore] = [account.entryBytes, subtracted.stored]
+    const { subtracted } = this.#localStateOf(account)
+    const before = account.entryBytes
+    const storedBefore = subtracted.stored
     const measured = await this.#measure(account, 'entries')
     // The reads may have met or missed each write of the meantime. A count that fits both stays.
-    const [estimate, added] = [account.entryBytes, account.entryBytes - before]
+    const estimate = account.entryBytes
+    const added = account.entryBytes - before
     // They may also have met an entry that came and went, or whose delete was not stored yet.
     const least = measured + Math.min(added, storedBefore - subtracted.checked)
     const most = measured + Math.max(added, 0)
@@ -254,7 +267,7 @@ export class Counts {
 
   #measure({ name }: Account, what: 'entries' | 'history'): Promise<number> {
     const teams = new Map<string, boolean>()
-    return measuredBytes(this.#parts, name, what, async team => {
+    return measuredBytes(this.#dependencies, name, what, async team => {
       if (!teams.has(team)) teams.set(team, await this.#isTeam(team))
       return teams.get(team) === true
     })
@@ -262,7 +275,7 @@ export class Counts {
 
   async #isTeam(team: string): Promise<boolean> {
     if (this.ledger.get(`team:${team}`) !== undefined) return true
-    if ((await rolesIn(this.#parts.peer, team)).size === 0) return false
+    if ((await rolesIn(this.#dependencies.peer, team)).size === 0) return false
     this.#touched(`team:${team}`)
     return true
   }

@@ -1,6 +1,7 @@
 /**
- * Bounds the teams that a user founds from pages. Her teams are a value of `agree`, so two devices
- * cannot both take the last place, and a team that she has left keeps its place.
+ * Limits how many teams a user founds from pages. Each team takes a place in a list that is changed
+ * by consensus (`agree`), so two devices cannot both take the last place. A team that she has left
+ * keeps its place.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
@@ -28,11 +29,9 @@ export async function takePlace(
   const foundedMax = rules.space?.foundedMax
   if (foundedMax === undefined) return undefined
   if (foundedMax === 0) return 'no founding'
-  const [key, nowMs] = [
-    `${reservedKeys.teamState}founded:${hashOf(user)}`,
-    Math.floor(realSurroundings.wallMs())
-  ]
-  // She may have founded these before the app had the bound.
+  const key = `${reservedKeys.teamState}founded:${hashOf(user)}`
+  const nowMs = Math.floor(realSurroundings.wallMs())
+  // She may have founded these before the app had the quota.
   const held = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)
     .map(({ id }) => [id, 0] as const)

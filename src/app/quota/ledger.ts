@@ -1,6 +1,7 @@
 /**
- * The count of each account. A check cannot wait for a read, so a server follows all rows. It adds
- * its own writes at once, and saves them a moment later.
+ * A write-behind cache of each account's usage. Validation cannot wait for a read, so a server
+ * follows the change feed of all rows. It adds its own writes at once, and saves them a moment
+ * later.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -16,15 +17,15 @@ import {
   fileBytesOf,
   ledgerOf,
   merged,
-  shownId,
-  shownOf,
+  summaryId,
+  summaryOf,
   type Cell,
   type Row
 } from './stored.ts'
 
 /** Most edits change a count by too little to be worth two more writes. */
 const saveMs = { soon: 300, later: 30_000 }
-const noticedShare = 1 / 64
+const significantShare = 1 / 64
 const backoff = { firstMs: 500, longestMs: 30_000 }
 
 export class Account {
@@ -104,9 +105,13 @@ export class Ledger {
   /** The nearer an account is to `bytesMax`, the sooner the pages and the other servers hear of it. */
   add(account: Account, bytes: number, bytesMax: number): void {
     account.pending += bytes
-    const noticed = Math.min(account.bytes, Math.abs(bytesMax - account.bytes)) * noticedShare
+    const significantBytes =
+      Math.min(account.bytes, Math.abs(bytesMax - account.bytes)) * significantShare
     if (bytes !== 0)
-      this.#saveIn(account, Math.abs(account.pending) >= noticed ? saveMs.soon : saveMs.later)
+      this.#saveIn(
+        account,
+        Math.abs(account.pending) >= significantBytes ? saveMs.soon : saveMs.later
+      )
   }
 
   set(account: Account, cell: string, bytes: number | null): void {
@@ -124,7 +129,7 @@ export class Ledger {
       })
   }
 
-  /** Never rejects. The next recount mends a count that is lost. */
+  /** Never rejects. The next recount corrects a count that is lost. */
   async saveAll(): Promise<void> {
     const due = [...this.#timers.keys()].map(account => this.save(account))
     await Promise.allSettled([...due, this.#writes.settled()])
@@ -135,7 +140,7 @@ export class Ledger {
     this.#accounts.delete(account.name)
     return this.#writes.run(account.name, async () => {
       if (account.stored === undefined) return
-      await this.#shownOf(account)?.delete(shownId, null, { force: true })
+      await this.#summaryOf(account)?.delete(summaryId, null, { force: true })
       await ledgerOf(this.#peer).delete(account.name, null, { force: true })
     })
   }
@@ -147,14 +152,17 @@ export class Ledger {
     account.pending = 0
     const { own } = account
     let row = own
-    await ledgerOf(this.#peer).update(account.name, old => (row = tidied(merged([old ?? {}, own]))))
+    await ledgerOf(this.#peer).update(
+      account.name,
+      old => (row = withoutObsoleteCells(merged([old ?? {}, own])))
+    )
     // A cell of files may leave the row, and must not come back from here.
     const kept = Object.entries(account.own).filter(([name, cell]) =>
       name.startsWith('/') ? cell !== own[name] : !isOutdated(account.row, name)
     )
     account.take(row, Object.fromEntries(kept))
     const { bound } = row
-    await this.#shownOf(account)?.update(shownId, old =>
+    await this.#summaryOf(account)?.update(summaryId, old =>
       merged([
         old ?? {},
         { count: cellAfter(old?.['count'], account.bytes), ...(bound && { bound }) }
@@ -162,9 +170,9 @@ export class Ledger {
     )
   }
 
-  #shownOf({ name }: Account): ReturnType<typeof shownOf> | undefined {
+  #summaryOf({ name }: Account): ReturnType<typeof summaryOf> | undefined {
     const [kind, id] = partsOfAccount(name)
-    return kind === 'team' || kind === 'user' ? shownOf(this.#peer, kind, id) : undefined
+    return kind === 'team' || kind === 'user' ? summaryOf(this.#peer, kind, id) : undefined
   }
 
   #saveIn(account: Account, delayMs: number): void {
@@ -217,7 +225,7 @@ function cellAfter(old: Cell | undefined, bytes: number | null): Cell {
 const isOutdated = (row: Row, name: string): boolean =>
   name.startsWith('+') && !name.startsWith(addedPrefix(row))
 
-function tidied(row: Row): Row {
+function withoutObsoleteCells(row: Row): Row {
   const isEmpty = (name: string, [, bytes]: Cell): boolean => name.startsWith('/') && bytes === 0
   return Object.fromEntries(
     Object.entries(row).filter(([name, cell]) => !isOutdated(row, name) && !isEmpty(name, cell))

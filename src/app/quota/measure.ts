@@ -1,4 +1,6 @@
-/** Reads what the cluster has of one account, and adds it up. */
+/**
+ * The full scan behind a recount: reads all that the cluster has of one account, and adds it up.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
@@ -10,7 +12,7 @@ import type { CheckedRules } from '../model/rules.ts'
 import { teamListOf } from '../members/stored.ts'
 import { entryCost, isOpenToAll, partsOfAccount, type AccountName } from './accounts.ts'
 
-export interface MeasureParts {
+export interface MeasureDependencies {
   readonly peer: Peer
   readonly rules: CheckedRules
   readonly namesUnder: NamesUnder
@@ -41,12 +43,12 @@ export async function rolesIn(peer: Peer, team: string): Promise<ReadonlyMap<str
 
 /** `isTeam` is asked for a founder, whose teams have accounts of their own. */
 export async function measuredBytes(
-  parts: MeasureParts,
+  dependencies: MeasureDependencies,
   account: AccountName,
   what: 'entries' | 'history',
   isTeam: (team: string) => Promise<boolean>
 ): Promise<number> {
-  const { peer, rules, namesUnder, signal } = parts
+  const { peer, rules, namesUnder, signal } = dependencies
   const rest = account.startsWith('founder:') ? anyGeneration : undefined
   const prefixes = prefixesOf(rules, account).filter(
     name => isHistory(name) === (what === 'history')
@@ -57,8 +59,8 @@ export async function measuredBytes(
       for await (const name of namesUnder(peer, kind, utf8(prefix), signal, rest)) {
         const team = rest && teamOfName(toMapKey(name))
         if (team !== undefined && (await isTeam(team))) continue
-        if (kind === 'lists') bytes += await bytesOfList(parts, name)
-        else bytes += entryCost(name, (await peer.get(name, optionsOf(parts))).values)
+        if (kind === 'lists') bytes += await bytesOfList(dependencies, name)
+        else bytes += entryCost(name, (await peer.get(name, optionsOf(dependencies))).values)
       }
   return bytes
 }
@@ -70,13 +72,16 @@ function prefixesOf(rules: CheckedRules, account: AccountName): readonly string[
   return [...names].map(name => listOf(name, id))
 }
 
-const optionsOf = ({ peer, signal }: MeasureParts): object => ({ ...majorityOf(peer).read, signal })
+const optionsOf = ({ peer, signal }: MeasureDependencies): object => ({
+  ...majorityOf(peer).read,
+  signal
+})
 
-async function bytesOfList(parts: MeasureParts, list: Uint8Array): Promise<number> {
+async function bytesOfList(dependencies: MeasureDependencies, list: Uint8Array): Promise<number> {
   let bytes = 0
   let from: Uint8Array | undefined
   do {
-    const read = await parts.peer.range(list, { ...optionsOf(parts), ...page, from })
+    const read = await dependencies.peer.range(list, { ...optionsOf(dependencies), ...page, from })
     for (const { key, values } of read.entries) bytes += entryCost(key, values)
     from = read.next
   } while (from !== undefined)

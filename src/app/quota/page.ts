@@ -1,9 +1,9 @@
-/** The space of a team or of the user's private data, as a live value. */
+/** The usage and the quota of a team or of the user's private data, as a live value for pages. */
 import type { Peer } from '../../store/api/peer.ts'
 import { cell, type Live } from '../../store/support/live.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { following } from '../runtime/work.ts'
-import { shownOf } from './stored.ts'
+import { summaryOf } from './stored.ts'
 import type { SpaceBounds, SpaceState } from '../model/quota-types.ts'
 
 export const unknownSpace: SpaceState = { bytes: 0, bytesMax: undefined, isKnown: false }
@@ -15,7 +15,7 @@ export function liveSpace(
   id: string
 ): Live<SpaceState> {
   if (bounds === undefined) return cell(unknownSpace)
-  const rows = shownOf(peer, kind, id).live()
+  const rows = summaryOf(peer, kind, id).live()
   let last = unknownSpace
   return following([rows], () => {
     const { entries, isKnown } = rows.snapshot()

@@ -1,6 +1,6 @@
 /**
- * Decides when accounts are counted anew. A recount reads a whole team, so after each one the server
- * rests for a multiple of the time that it took. With nothing due, no timer runs.
+ * Schedules recounts, in an urgent queue and a normal one. A recount scans a whole team, so each
+ * queue has a duty cycle: it idles for a multiple of the time that its last recount took.
  */
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
@@ -8,14 +8,14 @@ import type { Worker } from '../runtime/left-work.ts'
 import type { AccountName } from './accounts.ts'
 
 /** What may be wrong in a count. */
-export interface Doubt {
+export interface RecountScope {
   entries: boolean
   /** The files of all users, and not only of `users`. */
   files: boolean
   readonly users: Set<string>
 }
 
-export interface Asked {
+export interface RecountRequest {
   readonly entries?: boolean
   readonly files?: boolean
   readonly user?: string
@@ -23,9 +23,9 @@ export interface Asked {
   readonly isUrgent?: boolean
 }
 
-interface Lane {
+interface RecountQueue {
   readonly waiting: Set<AccountName>
-  readonly restFactor: number
+  readonly idleFactor: number
   /** Changes come in bursts, and one recount should see all of them. */
   readonly delayMs: number
   isBusy: boolean
@@ -34,39 +34,42 @@ interface Lane {
 }
 
 const afterFailureMs = 10_000
-const laneOf = (restFactor: number, delayMs: number): Lane => ({
+const newQueue = (idleFactor: number, delayMs: number): RecountQueue => ({
   waiting: new Set(),
-  restFactor,
+  idleFactor,
   delayMs,
   isBusy: false,
   readyAtMs: 0
 })
 
 export class Recounts {
-  readonly #count: (name: AccountName, doubt: Doubt) => Promise<void>
+  readonly #count: (name: AccountName, scope: RecountScope) => Promise<void>
   readonly #worker: Worker
-  readonly #doubts = new Map<AccountName, Doubt>()
+  readonly #scopes = new Map<AccountName, RecountScope>()
   readonly #mutex = new KeyedMutex<AccountName>()
   /** They take a tenth and a fiftieth of the time at most. */
-  readonly #lanes = [laneOf(9, 50), laneOf(49, 1000)] as const
+  readonly #queues = [newQueue(9, 50), newQueue(49, 1000)] as const
 
-  constructor(count: (name: AccountName, doubt: Doubt) => Promise<void>, worker: Worker) {
+  constructor(count: (name: AccountName, scope: RecountScope) => Promise<void>, worker: Worker) {
     this.#count = count
     this.#worker = worker
     worker.signal.addEventListener('abort', () => {
-      for (const lane of this.#lanes) lane.cancel?.()
+      for (const queue of this.#queues) queue.cancel?.()
     })
   }
 
-  ask(name: AccountName, { entries = false, files = false, user, isUrgent }: Asked): void {
-    const doubt = this.#doubts.get(name) ?? { entries, files, users: new Set() }
-    this.#doubts.set(name, doubt)
-    doubt.entries ||= entries
-    doubt.files ||= files
-    if (user !== undefined) doubt.users.add(user)
-    const lane = this.#lanes[isUrgent === true ? 0 : 1]
-    lane.waiting.add(name)
-    this.#plan(lane)
+  request(
+    name: AccountName,
+    { entries = false, files = false, user, isUrgent }: RecountRequest
+  ): void {
+    const scope = this.#scopes.get(name) ?? { entries, files, users: new Set() }
+    this.#scopes.set(name, scope)
+    scope.entries ||= entries
+    scope.files ||= files
+    if (user !== undefined) scope.users.add(user)
+    const queue = this.#queues[isUrgent === true ? 0 : 1]
+    queue.waiting.add(name)
+    this.#schedule(queue)
   }
 
   /** Resolves when all that has been asked for the account is done. */
@@ -75,37 +78,37 @@ export class Recounts {
   }
 
   async #run(name: AccountName): Promise<void> {
-    const doubt = this.#doubts.get(name)
-    if (doubt === undefined) return
-    this.#doubts.delete(name)
-    for (const { waiting } of this.#lanes) waiting.delete(name)
+    const scope = this.#scopes.get(name)
+    if (scope === undefined) return
+    this.#scopes.delete(name)
+    for (const { waiting } of this.#queues) waiting.delete(name)
     try {
-      await this.#count(name, doubt)
+      await this.#count(name, scope)
     } catch (error) {
-      this.ask(name, { entries: true, files: true })
+      this.request(name, { entries: true, files: true })
       throw error
     }
   }
 
-  #plan(lane: Lane): void {
-    if (lane.isBusy || lane.waiting.size === 0 || this.#worker.signal.aborted) return
-    lane.isBusy = true
-    const delayMs = Math.max(lane.readyAtMs - realSurroundings.monotonicMs(), lane.delayMs)
-    lane.cancel = realSurroundings.schedule(delayMs, () => void this.#next(lane))
+  #schedule(queue: RecountQueue): void {
+    if (queue.isBusy || queue.waiting.size === 0 || this.#worker.signal.aborted) return
+    queue.isBusy = true
+    const delayMs = Math.max(queue.readyAtMs - realSurroundings.monotonicMs(), queue.delayMs)
+    queue.cancel = realSurroundings.schedule(delayMs, () => void this.#next(queue))
   }
 
-  async #next(lane: Lane): Promise<void> {
-    const [name] = lane.waiting
+  async #next(queue: RecountQueue): Promise<void> {
+    const [name] = queue.waiting
     const startMs = realSurroundings.monotonicMs()
-    let restMs = afterFailureMs
+    let idleMs = afterFailureMs
     try {
       if (name !== undefined) await this.finish(name)
-      restMs = (realSurroundings.monotonicMs() - startMs) * lane.restFactor
+      idleMs = (realSurroundings.monotonicMs() - startMs) * queue.idleFactor
     } catch (error) {
       this.#worker.onError(error)
     }
-    lane.readyAtMs = realSurroundings.monotonicMs() + restMs
-    lane.isBusy = false
-    this.#plan(lane)
+    queue.readyAtMs = realSurroundings.monotonicMs() + idleMs
+    queue.isBusy = false
+    this.#schedule(queue)
   }
 }

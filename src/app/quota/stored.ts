@@ -1,4 +1,4 @@
-/** The rows in which servers keep the count of each account (`README.md`). Only servers write them. */
+/** The stored usage of each account: a map of last-write-wins cells, which only servers write. */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -14,12 +14,12 @@ export type Cell = readonly [version: number, bytes: number | null]
  * - `+VERSION/SERVER`: what a server has added since the count of that version
  * - `/USER`: the files of a user, by the first segment of their paths
  * - `history`: the history records, as last counted. They are no part of `count`
- * - `bound`: the bound of `setSpace`
+ * - `bound`: the quota of `setSpace`
  */
 export type Row = Readonly<Record<string, Cell>>
 
 export const ledgerListName = reservedKeys.quotaLedger
-export const shownId = 'space'
+export const summaryId = 'space'
 
 export function merged(rows: readonly Row[]): Row {
   const cells = new Map<string, Cell>()
@@ -53,7 +53,7 @@ export const ledgerOf = (peer: Peer): CodecCollection<Row> => rowsOf(peer, ledge
  * Has one row, with the `count` of entries and files together, and the `bound`. It is a group of a
  * list that the pages read anyway, so their tickets need no further grant.
  */
-export const shownOf = (peer: Peer, kind: 'team' | 'user', id: string): CodecCollection<Row> =>
+export const summaryOf = (peer: Peer, kind: 'team' | 'user', id: string): CodecCollection<Row> =>
   rowsOf(peer, kind === 'team' ? teamListName : userListName)
     .in(id)
-    .in(shownId)
+    .in(summaryId)

@@ -1,4 +1,7 @@
-/** What the handler for files asks of the teams, for each upload. */
+/**
+ * Charges uploads to quota accounts. It implements the port `Spaces` of the file handler, which
+ * knows users and groups of files, but no teams.
+ */
 import { segmentOfUser } from '../files/reference.ts'
 import type { SharedBound, Spaces } from '../files/server/usage.ts'
 import { teamOfName } from '../model/ids.ts'
@@ -21,8 +24,8 @@ export function spacesOf(memberships: Memberships, counts: Counts | undefined): 
         await counts?.team(team)
     },
     boundOf: group => counts && boundOf(counts, group),
-    note: (user, groups) => counts?.noteFiles(user, groups),
-    doubt: (user, group) => counts?.doubtFiles(user, group),
+    note: (user, groups) => counts?.setFileUsage(user, groups),
+    doubt: (user, group) => counts?.invalidateFiles(user, group),
     closedBytes: (user, groups) => closedBytes(memberships, user, groups)
   }
 }
@@ -47,6 +50,10 @@ const collectionOf = (group: string): string => group.split(':')[0] ?? ''
 const teamOfGroup = ({ rules }: Memberships, group: string): string | undefined =>
   rules.teamCollections.has(collectionOf(group)) ? teamOfName(group) : undefined
 
+/**
+ * The bytes of a user's files that she can no longer delete, because she has left their team or may
+ * only read there. They must not use up her own quota for files.
+ */
 async function closedBytes(
   memberships: Memberships,
   user: string,
