@@ -1,7 +1,6 @@
 /** Erases one entry, and the copies of its values that the library has made. */
 import { logOf } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { CollectionReads } from '../../store/api/collections.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
@@ -21,19 +20,19 @@ import { forEach } from '../members/memberships.ts'
  * Deletes an entry together with its history and its shared text, as a data protection request
  * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
  * earlier changes that still wait. The files that the entry refers to stay. If it rejects, call it
- * again.
+ * again. `peer` is that of the back end.
  *
  * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
  *
- * @example await eraseEntry(items, 'milk')
+ * @example await eraseEntry(peer, items, 'milk')
  */
 export async function eraseEntry(
-  collection: Pick<CollectionReads<unknown>, 'peer' | 'list'>,
+  peer: Peer,
+  collection: { readonly list: string },
   id: string
 ): Promise<void> {
-  if (!('peer' in Object(collection)) || typeof id !== 'string')
-    throw new StoreError('ERR_OPTIONS', 'eraseEntry needs a collection, and the id of an entry.')
-  const peer = collection.peer as Peer
+  if (typeof Reflect.get(Object(collection), 'list') !== 'string' || typeof id !== 'string')
+    throw new StoreError('ERR_OPTIONS', 'eraseEntry needs a peer, a collection and an id.')
   // The coordinator records every delete whose author does not say that it is an erasure.
   trackAuthors()
   await writingAs({ via: 'erasure' }, async () => {

@@ -59,7 +59,7 @@ test('the log warns before a history lacks values and when it does, and an erasu
     [expect.stringContaining('has nearly reached'), { account: 'team:firm' }],
     [expect.stringContaining('has reached'), { account: 'team:firm' }]
   ])
-  await eraseEntry(jobs, 'a')
+  await eraseEntry(app.peer, jobs, 'a')
   expect(await lacksValues('e')).toEqual([false])
 })
 
@@ -71,14 +71,16 @@ test('an erased entry leaves no history or shared text, and its neighbours keep 
   await jobs.put('a', boiler)
   const log = logOf(keyBytes([archive.list, 'a']))
   await app.peer.put([log, 'edit'], null, 'Gas smell')
-  await eraseEntry(archive, 'a')
+  await eraseEntry(app.peer, archive, 'a')
   await app.settled()
   expect(await archive.keys()).toEqual(['ab'])
   expect((await app.peer.range(log)).entries).toEqual([])
   expect(await historyOf(archive, 'a').lines()).toEqual([])
   expect(await historyOf(archive, 'ab').lines()).toHaveLength(1)
   expect(await historyOf(jobs, 'a').lines()).toHaveLength(1)
-  await expect(eraseEntry(jobs, undefined as never)).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  await expect(eraseEntry(app.peer, jobs, undefined as never)).rejects.toMatchObject({
+    code: 'ERR_OPTIONS'
+  })
 })
 
 test('an erasure takes the values that wait for a failing hook, and calls no hook', async () => {
@@ -89,7 +91,7 @@ test('an erasure takes the values that wait for a failing hook, and calls no hoo
   for (const job of [boiler, large]) await jobs.put('a', job)
   await app.settled()
   expect(await queued()).toHaveLength(2)
-  await eraseEntry(jobs, 'a')
+  await eraseEntry(app.peer, jobs, 'a')
   hook.mockClear()
   await app.settled()
   expect([await queued(), await historyOf(jobs, 'a').lines()]).toEqual([[], []])
