@@ -37,6 +37,11 @@ export class DiskReserve {
     this.#fileBytes = Math.floor(Math.min(bytes, diskReserveBytesDefault) / 2)
   }
 
+  /** True if the last look has found less than two reserves free. */
+  get isNear(): boolean {
+    return this.#lookAtMs > 0 && this.#freeBytes < 2 * Math.max(this.#bytes, OPENING_BYTES)
+  }
+
   get #file(): string {
     return join(this.#folder, RESERVE_FILE)
   }

@@ -225,6 +225,7 @@ class FilesystemStorage implements Storage {
       persistent: true,
       bytes: this.#bytes,
       bytesMax: this.#limit.bytesMax,
+      ...(this.#reserve.isNear && { isDiskLow: true }),
       recovered: this.#recovered,
       repaired: this.#repaired
     }

@@ -5,7 +5,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { following } from '../runtime/work.ts'
-import { boundsOf, linesOf, type StoredLine } from './stored.ts'
+import { boundsOf, isDuplicate, linesOf, nearbyRecords, type StoredLine } from './stored.ts'
 import type { HistoryLine, HistoryState, ReadHistoryOptions } from '../model/history-types.ts'
 
 /** What `historyOf` returns. */
@@ -41,21 +41,33 @@ export function historyOf<Value>(
   const limit = reader.integer('limit', 100, 1, 10_000)
   reader.finish()
   const stored = linesOf(collection.peer as Peer, collection.list)
-  const range = { ...boundsOf(collection.list, id), reverse: true, limit }
+  const range = { ...boundsOf(collection.list, id), reverse: true, limit: limit + nearbyRecords }
+  const linesIn = (records: readonly Entry<StoredLine>[]): readonly HistoryLine<Value>[] =>
+    withoutDuplicates(records)
+      .slice(0, limit)
+      .map(lineOf<Value>)
   return {
-    lines: async () => (await stored.entries(range)).entries.map(lineOf<Value>),
+    lines: async () => linesIn((await stored.entries(range)).entries),
     live: () => {
       const listed = stored.live(range)
       const states = new WeakMap<object, HistoryState<Value>>()
       return following([listed], () => {
         const now = listed.snapshot()
         const { entries, isKnown, error } = now
-        const state = states.get(now) ?? { lines: entries.map(lineOf<Value>), isKnown, error }
+        const state = states.get(now) ?? { lines: linesIn(entries), isKnown, error }
         states.set(now, state)
         return state
       })
     }
   }
+}
+
+/** The newest record comes first, and the older one of two duplicates stays. */
+function withoutDuplicates(records: readonly Entry<StoredLine>[]): readonly Entry<StoredLine>[] {
+  return records.filter(({ value }, index) => {
+    const older = records.slice(index + 1, index + 1 + nearbyRecords)
+    return !older.some(other => isDuplicate(value, other.value))
+  })
 }
 
 function lineOf<Value>({ id, value }: Entry<StoredLine>): HistoryLine<Value> {

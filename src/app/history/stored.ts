@@ -33,3 +33,11 @@ export function boundsOf(list: string, id: string): { readonly from: string; rea
   const hash = hashOf(JSON.stringify([list, id]))
   return { from: `${hash}:`, to: `${hash};` }
 }
+
+/** Up to this many records of other servers may lie between two records that belong together. */
+export const nearbyRecords = 4
+
+/** Two servers each record one write, if its device got no answer from the first. */
+export function isDuplicate(one: StoredLine, other: StoredLine): boolean {
+  return one.source !== other.source && one.last[1] === other.last[1]
+}

@@ -34,6 +34,7 @@ export interface Background {
   readonly jobs: Jobs
   readonly derivations: readonly DeclaredDerivation[]
   readonly worker: Worker | undefined
+  readonly noter: ChangeNoter | undefined
   /** Resolves when the calls under way have ended. */
   stop(): Promise<void>
 }
@@ -46,10 +47,9 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   const start = jobStartOf(parts, new TakenIds(parts))
   jobHooksOf(peer).startJob = start
   const isNoting = hooks.size > 0 || keepsHistory(model)
-  noteWrites(
-    peer,
-    model && isNoting ? new ChangeNoter(peer, model, new Set(hooks.keys())) : undefined
-  )
+  const hooked = new Set(hooks.keys())
+  const noter = model && isNoting ? new ChangeNoter(peer, model, hooked, parts.counts) : undefined
+  noteWrites(peer, noter)
   if (model !== undefined) void publishHooked(basics, [...hooks.keys()])
   const published = publishSchedules(
     basics,
@@ -65,6 +65,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   )
   return {
     worker,
+    noter,
     derivations,
     jobs: {
       start: async (name, input, options) => {
@@ -85,7 +86,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
 export function keepHistories(given: BackgroundParts): Worker | undefined {
   const parts = workerParts(given, declaredIn({}, undefined))
   if (parts.model === undefined || !keepsHistory(parts.model)) return undefined
-  noteForBackEnds(parts.peer, parts.model)
+  noteForBackEnds(parts.peer, parts.model, parts.counts)
   return new Worker(parts)
 }
 

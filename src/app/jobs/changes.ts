@@ -1,25 +1,23 @@
-/** What a back end does with the note on a change: it adds the line, and calls the hook. */
-import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+/** What a back end does with a change event: it calls the hook, and writes a record that is owed. */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
 import { mergedValue } from '../../store/peer/collections/write-effect.ts'
 import type { Lane } from '../runtime/lanes.ts'
-import { userOfId } from '../../store/support/own-id.ts'
-import { userOfKey } from '../../store/support/user-name.ts'
 import { orderItem } from '../actions/operator.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { isSameValue } from '../runtime/same-value.ts'
-import { addLine } from '../history/write.ts'
+import { ErasedEntries } from '../history/erased.ts'
+import { mayKeepValues } from '../history/record.ts'
+import { writeRecord } from '../history/write.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
-import { hashOf, teamOfName } from '../model/ids.ts'
-import { aboutId, teamListOf } from '../members/stored.ts'
-import { erasedKeyOfHash, lockIn } from '../members/erasure-orders.ts'
+import { teamOfName } from '../model/ids.ts'
 import { callApp, stuckNameOf, type CallParts } from './calls.ts'
 import { hookedNames } from './hooked.ts'
 import { decodeNote, furtherKeysOf, type NoteHead } from './note.ts'
 import { nameOf, placeOf } from './stored.ts'
 import type { ChangedEntry } from './types.ts'
+import { exceedsModel } from './unknown-fields.ts'
 
 export interface ChangeParts extends CallParts {
   readonly model: CheckedModel | undefined
@@ -30,33 +28,34 @@ export interface ChangeParts extends CallParts {
 type Change = NoteHead & Pick<ChangedEntry, 'before' | 'after' | 'team'>
 
 /** What a note lacks may come with a deploy or from another server. After this time it will not. */
-const patienceMs = 3_600_000
-/** An erasure waits longer than this for the last writes. */
-const knownMs = 1000
+const waitMsMax = 3_600_000
 
 export class Changes {
   readonly #parts: ChangeParts
-  readonly #known = new RecentMap<string, { atMs: number; answer: Promise<boolean> }>(1024)
+  readonly #erased: ErasedEntries
 
   constructor(parts: ChangeParts) {
     this.#parts = parts
+    this.#erased = new ErasedEntries(parts.peer, parts.signal)
   }
 
-  /** Resolves to true if the change has a hook to call. */
+  /** Writes the history record, if the commit has not. Resolves to true if a hook is to be called. */
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
-    const change = await this.#changeIn(item, bytes)
-    if (change?.keepMs !== undefined) {
-      const [line, keepMs] = [{ ...change, place: placeOf(item) }, change.keepMs]
-      try {
-        await addLine(this.#parts, line, { keepMs, hasSpace: this.#hasSpace(change.list) })
-      } catch (error) {
-        // A delete must make room on a full server.
-        if (change.after !== undefined || !isStoreError(error) || error.code !== 'ERR_QUOTA')
-          throw error
-        await addLine(this.#parts, line, { keepMs, hasSpace: false })
-      }
+    const { keepMs, hasHook } = decodeNote([bytes])
+    if (keepMs === undefined) return hasHook
+    const found = await this.#changeIn(item, bytes)
+    if (found === undefined) return false
+    const change = { ...found, place: placeOf(item) }
+    try {
+      const keepsValues = mayKeepValues(this.#parts.counts, change.list)
+      await writeRecord(this.#parts, change, { keepMs, keepsValues })
+    } catch (error) {
+      // A delete must free space on a full server.
+      if (change.after !== undefined || !isStoreError(error) || error.code !== 'ERR_QUOTA')
+        throw error
+      await writeRecord(this.#parts, change, { keepMs, keepsValues: false })
     }
-    return change?.hasHook === true
+    return hasHook
   }
 
   async callHook(lane: Lane, item: string, bytes: Uint8Array): Promise<void> {
@@ -87,58 +86,22 @@ export class Changes {
       parts.push(...values.slice(0, 1))
     }
     const note = decodeNote(parts)
-    const { options, scope } = model?.collections.get(nameOf(item)) ?? {}
-    if (options === undefined || parts.length <= keys.length) {
-      if (surroundings.wallMs() - note.at > patienceMs) return undefined
-      throw lacking(options ? 'a part of a large change' : `the collection ${nameOf(item)}`)
+    const collection = model?.collections.get(nameOf(item))
+    const mayWait = surroundings.wallMs() - note.at <= waitMsMax
+    if (collection?.options === undefined || parts.length <= keys.length) {
+      if (!mayWait) return undefined
+      throw lacking(
+        collection?.options ? 'a part of a large change' : `the collection ${nameOf(item)}`
+      )
     }
-    const [before, after] = [mergedValue(options, note.before), mergedValue(options, note.after)]
-    const change = {
-      ...note,
-      before,
-      after,
-      team: scope === 'team' ? teamOfName(note.list) : undefined
-    }
-    if (isSameValue(before, after) || (await this.#isErased(change, scope === 'private')))
-      return undefined
-    return change
-  }
-
-  async #isErased({ list, id, team }: Change, isPrivate: boolean): Promise<boolean> {
-    const { peer, signal } = this.#parts
-    const read = { ...majorityOf(peer).read, signal }
-    const isDeleted = async (): Promise<boolean> => {
-      const { value: about } = await teamListOf(peer, team ?? '').get(aboutId, read)
-      return about !== undefined && about.name === undefined
-    }
-    if (team !== undefined && (await this.#lately(team, isDeleted))) return true
-    const group = list.split(/[:/]/)[1] ?? ''
-    const user = isPrivate ? userOfKey(group) : userOfId(id)
-    if (user === undefined && !isPrivate) return false
-    // The group of a user with a long name is `=HASH`.
-    const key = erasedKeyOfHash(user === undefined ? group.slice(1, 64) : hashOf(user))
-    return this.#lately(key + isPrivate, async () => {
-      const lock = lockIn((await peer.get(key, read)).values)
-      return lock !== undefined && (isPrivate || lock.entries)
-    })
-  }
-
-  #lately(name: string, ask: () => Promise<boolean>): Promise<boolean> {
-    const [known, atMs] = [this.#known.get(name), this.#parts.surroundings.monotonicMs()]
-    if (known !== undefined && atMs - known.atMs < knownMs) return known.answer
-    const answer = ask()
-    this.#known.set(name, { atMs, answer })
-    return answer
-  }
-
-  /** Values are kept up to three quarters of a bound. Otherwise no delete would free any space. */
-  #hasSpace(list: string): boolean {
-    const { counts } = this.#parts
-    const account = counts?.accountOf(list)
-    if (counts === undefined || account === undefined) return true
-    return (
-      (counts.ledger.get(account)?.bytes ?? 0) < 0.75 * (counts.bytesMaxOf(account) ?? Infinity)
-    )
+    if (mayWait && note.isUndeclared !== true && exceedsModel(collection, note))
+      throw lacking(`a field or a version of ${collection.name} that a change has`)
+    const { options, scope } = collection
+    const before = mergedValue(options, note.before)
+    const after = mergedValue(options, note.after)
+    if (isSameValue(before, after)) return undefined
+    if (await this.#erased.has({ ...note, scope }, surroundings.monotonicMs())) return undefined
+    return { ...note, before, after, team: scope === 'team' ? teamOfName(note.list) : undefined }
   }
 }
 

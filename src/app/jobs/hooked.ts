@@ -10,6 +10,7 @@ import { noteWrites } from '../runtime/write-check.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
 import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
+import type { Counts } from '../quota/counts.ts'
 import { ChangeNoter } from './noter.ts'
 
 const id = 'collections'
@@ -41,8 +42,8 @@ export async function publishHooked(parts: ProposerParts, names: readonly string
 }
 
 /** For a server that has the model, and not the hooks. It lasts as long as the peer. */
-export function noteForBackEnds(peer: Peer, model: CheckedModel): void {
-  const noter = new ChangeNoter(peer, model, undefined)
+export function noteForBackEnds(peer: Peer, model: CheckedModel, counts: Counts | undefined): void {
+  const noter = new ChangeNoter(peer, model, undefined, counts)
   noteWrites(peer, noter)
   trackAuthors()
   hookedOf(peer)

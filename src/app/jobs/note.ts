@@ -13,9 +13,11 @@ export interface NoteHead extends ChangeOrigin {
   readonly changeId: string
   readonly source: string
   readonly depth: number | undefined
-  /** The retention of its line, which is 0 for ever. A collection without a history has none. */
+  /** Is set if a back end must write the history record. It is the retention, or 0 for ever. */
   readonly keepMs: number | undefined
   readonly hasHook: boolean
+  /** The writer's own model lacks a field that it has written, so no deploy is to be waited for. */
+  readonly isUndeclared?: true | undefined
   /** The server that took the change in island mode, and so without a majority. */
   readonly island?: string | undefined
 }

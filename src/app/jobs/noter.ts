@@ -1,12 +1,15 @@
-/** Puts a note into the queue for each change of a collection that has a history or a hook. */
+/**
+ * Change data capture at the coordinator. A write's commit gets its history record, and a change
+ * event for its hook. The queue of those events is a transactional outbox.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { replicaOf, writerOf } from '../../dynamo/core/identifiers.ts'
 import { actionRecordMsMax } from '../../dynamo/core/limits.ts'
 import { listNameOf, partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { covers } from '../../dynamo/core/versions/causal-context.ts'
-import { hybridTime } from '../../dynamo/core/versions/hybrid-clock.ts'
+import { covers, stampOf } from '../../dynamo/core/versions/causal-context.ts'
+import { hybridTime, wallTimeMs } from '../../dynamo/core/versions/hybrid-clock.ts'
 import { isAtHand } from '../../dynamo/core/versions/record-values.ts'
-import { maximalSiblings } from '../../dynamo/core/versions/record.ts'
+import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import { isUnderWatermark, writesOfOthers } from '../../dynamo/core/versions/lost-dots.ts'
 import type { Note, Noter, TakenWrite } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -15,12 +18,24 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
-import type { CheckedModel } from '../model/checked-model.ts'
+import { mergedValue } from '../../store/peer/collections/write-effect.ts'
+import type { RecordedChange } from '../history/record.ts'
+import { HistoryRecorder } from '../history/recorder.ts'
+import { isHistory } from '../keys/history-names.ts'
+import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
+import type { Counts } from '../quota/counts.ts'
 import { holderOf } from '../validation/labels.ts'
-import { encodeNote, furtherKeysOf } from './note.ts'
+import { encodeNote, furtherKeysOf, type NoteHead, type Siblings } from './note.ts'
 import { digestOf, isChange, keyOf, laneNamed, placeAt, queuePrefix, timeOf } from './stored.ts'
+import { exceedsModel } from './unknown-fields.ts'
+
+/** Its values are not decoded yet. */
+type CapturedChange = RecordedChange & Siblings & Pick<NoteHead, 'depth'>
 
 const collectionOf = (list: string): string => list.slice(0, list.search(/[:/]|$/))
+
+const latestTimeOf = ({ siblings }: StoredRecord): number =>
+  Math.max(0, ...siblings.map(({ wallTime }) => wallTime))
 
 export const keepsHistory = (model: CheckedModel | undefined): boolean =>
   [...(model?.collections.values() ?? [])].some(({ history }) => history)
@@ -31,12 +46,19 @@ const clocks = new WeakMap<object, { time: number }>()
 export class ChangeNoter implements Noter {
   /** The collections that have a hook. While that is unknown, any may have one. */
   hooked: ReadonlySet<string> | undefined
+  readonly recorder: HistoryRecorder
   readonly #peer: Peer
   readonly #model: CheckedModel
   /** A hybrid logical clock, so that an edit sorts behind those of a server whose clock is ahead. */
   readonly #clock: { time: number }
 
-  constructor(peer: Peer, model: CheckedModel, hooked: ReadonlySet<string> | undefined) {
+  constructor(
+    peer: Peer,
+    model: CheckedModel,
+    hooked: ReadonlySet<string> | undefined,
+    counts?: Counts
+  ) {
+    this.recorder = new HistoryRecorder(peer, counts)
     this.#peer = peer
     this.#model = model
     this.hooked = hooked
@@ -48,14 +70,35 @@ export class ChangeNoter implements Noter {
     const [list] = partsOf(key) ?? []
     const name = collectionOf((list && textOf(list)) ?? '')
     const { options, encrypted, history } = this.#model.collections.get(name) ?? {}
-    return !!options && !encrypted && (history !== undefined || this.hooked?.has(name) !== false)
+    return !!options && !encrypted && (history !== undefined || this.#hasHook(name))
   }
 
-  saw(key: Uint8Array): void {
-    const name = toMapKey(key)
-    if (listNameOf(name)?.startsWith(queuePrefix) !== true) return
-    const item = toMapKey(partsOf(key)?.[1] ?? key)
-    if (isChange(item)) this.#clock.time = Math.max(this.#clock.time, timeOf(item) || 0)
+  saw(key: Uint8Array, record?: StoredRecord): void {
+    this.#clock.time = Math.max(this.#clock.time, this.#timeIn(key, record) || 0)
+  }
+
+  /** The time that another coordinator's clock has had, at least. */
+  #timeIn(key: Uint8Array, record: StoredRecord | undefined): number {
+    const list = listNameOf(toMapKey(key)) ?? ''
+    if (list.startsWith(queuePrefix) || isHistory(list)) {
+      const item = toMapKey(partsOf(key)?.[1] ?? key)
+      if (isHistory(list)) return timeOf(item.split(':')[1] ?? '')
+      return isChange(item) ? timeOf(item) : 0
+    }
+    // An owner of the entry may not own the list that has the entry's history.
+    return record !== undefined && this.covers(key) ? latestTimeOf(record) : 0
+  }
+
+  /**
+   * A clock that another server has raised stands still until this server's own time has caught up.
+   * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners share.
+   */
+  #placeOf({ wallMs, before, after, written }: TakenWrite): string {
+    const latest = Math.max(this.#clock.time, latestTimeOf(before))
+    const latestMsRoundedUp = wallTimeMs(latest - 1) + 1
+    this.#clock.time = hybridTime(Math.max(wallMs, latestMsRoundedUp), [])
+    const stamp = stampOf(after.context, written.dot.actor)
+    return placeAt(this.#clock.time) + placeAt(stamp) + digestOf(written.dot).slice(0, 12)
   }
 
   notesOf(write: TakenWrite): readonly Note[] {
@@ -63,33 +106,79 @@ export class ChangeNoter implements Noter {
     const [list, id] = partsOf(write.key)?.map(part => textOf(part)) ?? []
     const { via, user, name, depth } = authorOf(write)
     if (list === undefined || id === undefined || via === 'erasure') return []
-    const collection = collectionOf(list)
-    const { history } = this.#model.collections.get(collection) ?? {}
+    const collection = this.#model.collections.get(collectionOf(list))
+    if (collection === undefined) return []
     const before = maximalSiblings(write.before).filter(isAtHand)
     const after = maximalSiblings(write.after).filter(isAtHand)
-    const times = [this.#clock.time, ...before.map(({ wallTime }) => wallTime)]
-    this.#clock.time = hybridTime(wallMs, times)
-    const place = placeAt(this.#clock.time) + digestOf(written.dot).slice(0, 12)
-    const item = `${laneNamed('change', collection, digestOf(list, id))}:${place}`
-    const head = {
+    const hasOtherAuthors = this.#bringsLostWrites(write)
+    const change = {
       list,
       id,
       via,
-      ...(this.#bringsLostWrites(write) ? { user: undefined, sentBy: user } : { user }),
+      user: hasOtherAuthors ? undefined : user,
+      sentBy: hasOtherAuthors ? user : undefined,
       name,
       depth,
       at: Math.floor(wallMs),
       // A device that sends its write again, as after a restore, gives it the same request id.
       changeId: digestOf(list, id, written.request),
       source: writerOf(written.request).slice(-8) + replicaOf(written.dot.actor).slice(-8),
-      keepMs: history?.keepMs === Infinity ? 0 : history?.keepMs,
-      hasHook: this.hooked?.has(collection) !== false,
+      place: this.#placeOf(write),
+      before,
+      after
+    }
+    const records = this.#historyRecords(collection, change, write)
+    if (records === 'queue')
+      return this.#event(collection, change, write, collection.history?.keepMs)
+    if (!this.#hasHook(collection.name)) return records
+    return [...records, ...this.#event(collection, change, write, undefined)]
+  }
+
+  #hasHook(collection: string): boolean {
+    return this.hooked?.has(collection) !== false
+  }
+
+  #historyRecords(
+    collection: CheckedCollection,
+    change: CapturedChange,
+    write: TakenWrite
+  ): readonly Note[] | 'queue' {
+    const { history, options } = collection
+    if (history === undefined || options === undefined) return []
+    try {
+      // A page's write has passed this model's validation, and this process has no other model.
+      const isOfOtherBackEnd = write.grants === undefined && write.client !== this.#peer.peerId
+      if (isOfOtherBackEnd && exceedsModel(collection, change)) return 'queue'
+      const before = mergedValue(options, change.before)
+      const after = mergedValue(options, change.after)
+      return this.recorder.record(collection, { ...change, before, after }, write)
+    } catch {
+      // A function of the app has thrown. The back end that tries again reports that.
+      return 'queue'
+    }
+  }
+
+  /** The parts of the change event. With `keepMs`, a back end also writes the history record. */
+  #event(
+    collection: CheckedCollection,
+    change: CapturedChange,
+    write: TakenWrite,
+    keepMs: number | undefined
+  ): readonly Note[] {
+    const { place, before, after, ...facts } = change
+    const isOwn = write.client === this.#peer.peerId
+    const head = {
+      ...facts,
+      keepMs: keepMs === Infinity ? 0 : keepMs,
+      hasHook: this.#hasHook(collection.name),
+      isUndeclared: (isOwn && exceedsModel(collection, change)) || undefined,
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
     const parts = encodeNote(head, { before, after })
+    const item = `${laneNamed('change', collection.name, digestOf(head.list, head.id))}:${place}`
     const keys = [keyOf(item), ...furtherKeysOf(item, parts[0] as Uint8Array)]
-    // An app without any hook has nobody who would delete a note that was made just in case.
-    const expiresAtMs = (history ?? this.hooked) ? 0 : head.at + actionRecordMsMax
+    // An app without any hook has nobody who would delete an event that was made just in case.
+    const expiresAtMs = (collection.history ?? this.hooked) ? 0 : head.at + actionRecordMsMax
     // The part in the queue is sent last, so whoever has it has the others.
     return keys
       .map((key, at) => ({ key: keyBytes(key), value: parts[at] as Uint8Array, expiresAtMs }))

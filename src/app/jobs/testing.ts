@@ -27,7 +27,10 @@ export function testBackground(
   const hooks = new Map(declared.hooks)
   for (const [name, hook] of declared.hooks)
     hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
-  const { jobs, worker, derivations } = startBackground({ ...parts, nowMs }, { ...declared, hooks })
+  const { jobs, worker, noter, derivations } = startBackground(
+    { ...parts, nowMs },
+    { ...declared, hooks }
+  )
   const { signal } = endingWith(parts.peer)
 
   const rowsWritten = (): number =>
@@ -42,6 +45,7 @@ export function testBackground(
       while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
+    while ((noter?.recorder.pendingChecks ?? 0) > 0) await pause(realSurroundings, lookMs, signal)
   }
 
   async function advanceClock(to: number | Date): Promise<void> {

@@ -18,7 +18,6 @@ import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
 import { Changes, type ChangeParts } from './changes.ts'
 import type { Declared } from './declarations.ts'
-import { Gathering } from './gathering.ts'
 import { runJob, type JobParts } from './job-run.ts'
 import { decodeNote, furtherKeysOf } from './note.ts'
 import { Overflow } from './overflow.ts'
@@ -40,7 +39,6 @@ const lookMs = 1000
 const reportEveryMs = 5000
 /** Lines at a time in one collection. A user's read of a list waits behind their scans. */
 const linesAtOnce = 16
-const fresh = { notesMax: 256, bytesMax: 4096 }
 const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
@@ -56,9 +54,6 @@ export class Worker {
    * counts only for the owners that were read: one that is back may bring earlier notes.
    */
   readonly #recorded = new RecentMap<string, { item: string; owners: string }>(16_384)
-  /** Small notes as the feed has just shown them. The only server need not read those again. */
-  readonly #fresh = new RecentMap<string, { found: Found; dueMs: number }>(fresh.notesMax)
-  readonly #gathering = new Gathering()
   /** A hook must not tell anybody of a change that a restore would lose. */
   readonly #backedUp = new Map<string, Promise<void>>()
   readonly #calls: Lanes
@@ -221,7 +216,7 @@ export class Worker {
       const item = entry.itemText ?? ''
       if (list !== stuckList) {
         if (entry.values.length === 0) this.#remove(item)
-        else if (isChange(item)) this.#tookChange(item, entry)
+        else if (isChange(item)) this.#tookChange(item)
         else this.#calls.add(laneOf(item), item)
       } else if (item.startsWith(jobSenderPrefix)) {
         const news = this.#parts.stuck.took(item, entry)
@@ -233,13 +228,10 @@ export class Worker {
     this.#lookAgain()
   }
 
-  #tookChange(item: string, found: Found): void {
+  #tookChange(item: string): void {
     // After a restart with a clock that is behind, new notes must still sort after the queued ones.
     if (!this.#loaded.has(queueOf(laneOf(item))))
       hooksOf(this.#parts.peer).noter?.saw(keyBytes(keyOf(item)))
-    const dueMs = this.#gathering.dueMsOf(this.#parts.surroundings.monotonicMs())
-    if (found.values.every(({ length }) => length <= fresh.bytesMax))
-      this.#fresh.set(item, { found, dueMs })
     this.#overflow.offer(item)
   }
 
@@ -272,14 +264,10 @@ export class Worker {
   #remove(item: string): void {
     for (const lanes of [this.#lines, this.#calls]) lanes.remove(laneOf(item), item)
     this.#backedUp.delete(item)
-    this.#fresh.take(item)
   }
 
   async #record({ items }: Lane): Promise<number | void> {
     const first = firstOf(items)
-    const waitMs =
-      (this.#fresh.get(first)?.dueMs ?? -Infinity) - this.#parts.surroundings.monotonicMs()
-    if (waitMs > 0) return waitMs
     const { owners } = this.#parts.peer.place(keyOf(first))
     let away: readonly string[] = []
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) {
@@ -288,9 +276,6 @@ export class Worker {
       if (!(await this.#recordUpTo(first, up.join(), away))) return lookMs
     }
     if (!items.has(first)) return undefined
-    const shown = this.#fresh.take(first)?.found
-    if (shown !== undefined && owners.length === 1 && owners[0] === this.#parts.peer.peerId)
-      return this.#recordOne(first, shown)
     const read = await this.#read(first)
     if (awaitsIsland(read, away)) return lookMs
     return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)

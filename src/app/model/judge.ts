@@ -30,7 +30,11 @@ const named = (path: readonly string[]): string =>
   path.length === 0 ? 'The value' : `The field ${path.join('.').slice(0, 80)}`
 
 /** Why only a later model can judge the write. A page of the next deploy may have made it. */
-export function noveltyOf({ collection, written, effect }: JudgedWrite): string | undefined {
+export function noveltyOf({
+  collection,
+  written,
+  effect
+}: Pick<JudgedWrite, 'collection' | 'written' | 'effect'>): string | undefined {
   if (written.value === undefined || effect?.isReadable() !== true) return undefined
   const version = collection.options?.version ?? 1
   if (effect.version() > version)

@@ -16,7 +16,7 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
       `warning: checking a write or counting space by ${file} has failed: ${printable(reason(error))}`
     )
   return peer => {
-    enforceRules(namesUnder, peer, rules, onError)
-    if (rules.model !== undefined) noteForBackEnds(peer, rules.model)
+    const { counts } = enforceRules(namesUnder, peer, rules, onError)
+    if (rules.model !== undefined) noteForBackEnds(peer, rules.model, counts)
   }
 }

@@ -35,7 +35,7 @@ export interface Verdict {
 export type Judge = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
-export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'written'> {
+export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
   readonly grants: readonly Grant[] | undefined
   /** What a member says of its own write. */
   readonly author: Uint8Array | undefined
@@ -45,13 +45,19 @@ export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'written'> {
   readonly wallMs: number
   /** What its writer had seen. */
   readonly seen: Seen
+  /** The value of an earlier note, if it is cached and this commit can replace it. */
+  readonly rewritable: (key: Uint8Array) => Uint8Array | undefined
 }
 
-/** A value under a key that has never been written. */
+/** A value under a key that has never been written, or that is `rewritable`. */
 export interface Note {
   readonly key: Uint8Array
   readonly value: Uint8Array
   readonly expiresAtMs: number
+  /** Asks the row cache to keep it, so that the next write finds it `rewritable`. */
+  readonly staysCached?: boolean
+  /** Is called within a step, once the note is durable here. */
+  readonly onStored?: (() => void) | undefined
 }
 
 /**
@@ -62,7 +68,7 @@ export interface Noter {
   covers(key: Uint8Array): boolean
   notesOf(write: TakenWrite): readonly Note[]
   /** Another coordinator has sent a write of this key, which may be a note. */
-  saw(key: Uint8Array): void
+  saw(key: Uint8Array, record?: StoredRecord): void
 }
 
 /** An application may bring or replace these while the peer runs. */

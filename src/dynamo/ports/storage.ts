@@ -54,6 +54,8 @@ export interface StorageStatus {
   readonly bytes: number
   /** Limit on accounted bytes; `undefined` for no limit. */
   readonly bytesMax: number | undefined
+  /** True when the disk has little more free space than the storage's reserve. */
+  readonly isDiskLow?: boolean | undefined
   /**
    * Number of repairs and of unreadable log sections that were skipped. Above 0, acknowledged rows
    * may be missing: treat the storage as having lost data, not as new. It is reported again after a

@@ -109,6 +109,7 @@ export class SimulatedStorage implements Storage {
       persistent: true,
       bytes,
       bytesMax: undefined,
+      ...(this.limit !== undefined && { isDiskLow: true }),
       recovered: 0
     }
   }

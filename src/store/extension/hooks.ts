@@ -38,6 +38,8 @@ export interface EngineView {
   /** True if this server has ever been restored from a backup. */
   wasRestored(): boolean
   islandMode(): IslandMode
+  /** True if the storage may soon take only the writes that can use its reserve. */
+  isNearlyFull(): boolean
   /**
    * For each other member of the ring, whether its release can validate writes. Only a connection
    * tells that, so it is `undefined` for a member that is not connected.

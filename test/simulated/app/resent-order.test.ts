@@ -1,6 +1,6 @@
 /** Writes that a restore has lost keep their order and their authors, whoever is back first. */
 import { expect, test } from 'vitest'
-import { decodeNote, type NoteHead } from '../../../src/app/jobs/note.ts'
+import type { StoredLine } from '../../../src/app/history/stored.ts'
 import { ChangeNoter } from '../../../src/app/jobs/noter.ts'
 import { checkedRules } from '../../../src/app/model/rules.ts'
 import type { TakenWrite } from '../../../src/dynamo/core/write-check.ts'
@@ -54,12 +54,14 @@ test.each([
 ])('a change is credited only to its own author, if %s is back first', async (first, origins) => {
   const of = record({ euros: number(), notes: text() })
   const model = defineModel({ collections: { jobs: { of, history: true } }, roles })
-  const noted: Partial<NoteHead>[] = []
+  const noted: Partial<StoredLine>[] = []
   class Watched extends ChangeNoter {
     override notesOf(write: TakenWrite) {
       const notes = super.notesOf(write)
-      const { user, sentBy } = decodeNote(notes.map(({ value }) => value))
-      noted.push({ user, sentBy })
+      for (const { value } of notes) {
+        const { user, sentBy } = json<unknown>().decode(value) as StoredLine
+        noted.push({ user, sentBy })
+      }
       return notes
     }
   }

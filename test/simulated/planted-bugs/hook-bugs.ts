@@ -28,4 +28,31 @@ const bugs: readonly PlantedBug[] = [
   }
 ]
 
-export const hookBugs: readonly PlantedBug[] = bugs.map(bug => ({ ...bug, day: true, hooks: true }))
+const historyBugs: readonly PlantedBug[] = [
+  {
+    name: 'duplicate-record-is-shown',
+    breaks: 'a write that two servers have taken is in the history twice',
+    file: 'app/history/read.ts',
+    find: 'withoutDuplicates(records).slice',
+    replace: 'records.slice'
+  },
+  {
+    name: 'burst-passes-another-edit',
+    breaks: "typing after Ada's edit extends a record from before that edit",
+    file: 'app/history/recorder.ts',
+    find: 'burst.version === versionOf(before) ? burst : undefined',
+    replace: 'burst'
+  },
+  {
+    name: 'old-model-decodes-new-field',
+    breaks: 'in a rolling deploy, the change of a new field has no call',
+    file: 'app/jobs/unknown-fields.ts',
+    find: 'if (written === undefined) return false',
+    replace: 'return false'
+  }
+]
+
+export const hookBugs: readonly PlantedBug[] = [
+  ...bugs.map((bug): PlantedBug => ({ ...bug, day: true, hooks: true })),
+  ...historyBugs.map(bug => ({ ...bug, foundBy: 'simulated/app/rules/history.test.ts' }))
+]

@@ -166,23 +166,43 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     })
   }
 
+  /** The key's only value, if `mintNote` can replace it without a read and without a new epoch. */
+  rewritable(key: Uint8Array): Uint8Array | undefined {
+    const row = this.parts.replica.idleRow(key)
+    if (row === undefined || row.record.siblings.length !== 1 || !isWhole(row.record))
+      return undefined
+    const { context, siblings } = row.record
+    return mayFollow(this.#dotAfter(row), context, context) ? siblings[0]?.value : undefined
+  }
+
   /**
-   * Mints the first dot of a note on the write `beside`. No limit refuses it, and it waits for
-   * nothing: its key is new, so it has no grave, and may use that write's epoch.
+   * Mints the dot of a note on the write `beside`. No limit refuses it, and it waits for nothing.
+   * Its key is `rewritable`, or it is new: then it has no grave, and may use that write's epoch.
    */
-  mintNote(note: PutCall, beside: Dot, listener: MintListener): RowWrite | undefined {
+  mintNote(
+    note: PutCall,
+    beside: Dot,
+    staysCached: boolean,
+    listener: MintListener
+  ): RowWrite | undefined {
     const { key, request, value } = note
-    const dot = { actor: beside.actor, counter: 1 }
-    const { now } = this.io
-    const [wallTime, clusterMs] = [timeOf(note, [], now.wallMs), this.parts.time.ofWrite(now)]
-    const first = { dot, request, wallTime, clusterMs, value, ...expiring(note.expiresAtMs) }
-    const record = deltaOf(emptyRecord, note.seen, first)
-    const row = { epoch: epochOf(dot.actor), minted: 1, record }
-    return this.parts.replica.create(key, {
-      from: undefined,
-      apply: () => storing(row, dot, record, wallTime, listener),
-      fail: failure => listener.fail(failure)
-    })
+    const apply = (row: LocalRow | undefined): RowChange => {
+      const held = row?.record ?? emptyRecord
+      const dot = row === undefined ? { actor: beside.actor, counter: 1 } : this.#dotAfter(row)
+      const wallTime = timeOf(note, [], this.io.now.wallMs)
+      const clusterMs = this.parts.time.ofWrite(this.io.now)
+      const written = { dot, request, wallTime, clusterMs, value, ...expiring(note.expiresAtMs) }
+      const delta = deltaOf(held, { context: held.context, writes: [] }, written)
+      // The note supersedes all that the row had, so the delta is the whole record.
+      const next = { epoch: epochOf(dot.actor), minted: dot.counter, record: delta }
+      return storing(next, dot, delta, wallTime, listener)
+    }
+    const fail = (failure: ReplicaFailure): void => listener.fail(failure)
+    return this.parts.replica.prepare(key, { from: undefined, staysCached, apply, fail })
+  }
+
+  #dotAfter({ epoch, minted }: LocalRow): Dot {
+    return { actor: actorOf(this.mintingId, epoch), counter: minted + 1 }
   }
 
   /** Merges a record from another peer into the copy. */
@@ -382,11 +402,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     held: CausalContext,
     context: CausalContext
   ): Omit<LocalRow, 'record'> | undefined {
-    if (row !== undefined) {
-      const last: Dot = { actor: actorOf(this.mintingId, row.epoch), counter: row.minted }
-      const next = { epoch: row.epoch, minted: row.minted + 1 }
-      if (mayFollow({ ...last, counter: next.minted }, held, context)) return next
-    }
+    if (row !== undefined && mayFollow(this.#dotAfter(row), held, context))
+      return { epoch: row.epoch, minted: row.minted + 1 }
     const epoch = this.parts.lease.take()
     if (epoch === undefined) return undefined
     // Only a forged context knows an epoch that has not begun. It may list millions, so the id

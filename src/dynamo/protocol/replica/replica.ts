@@ -191,14 +191,24 @@ export class Replica extends Machine<ReplicaParts> {
     this.#advance(slot)
   }
 
-  /** The write of a key that nobody has written yet. It is left to the caller, to join another. */
-  create(key: Uint8Array, operation: RowOperation): RowWrite | undefined {
+  /** The key's row, if it is cached and no change of it is under way. */
+  idleRow(key: Uint8Array): LocalRow | undefined {
+    const slot = this.#slots.get(toMapKey(key))
+    return slot?.isResting === true && !slot.isApplying && !this.isBusy(key) ? slot.row : undefined
+  }
+
+  /**
+   * The write of a key that nobody has written yet, or that has an `idleRow`. It is left to the
+   * caller, who adds it to another commit.
+   */
+  prepare(key: Uint8Array, operation: RowOperation): RowWrite | undefined {
     const slot = this.#slot(key)
-    assert(slot.row === undefined && !slot.loading, 'a key is created that is in use')
+    assert(!slot.loading && slot.waiting.length === 0, 'a write is prepared for a key in use')
     slot.loaded = true
     slot.waiting = [operation]
     let write: RowWrite | undefined
     this.#write(slot, this.#applyInOrder(slot), made => void (write = made))
+    this.#rest(slot)
     return write
   }
 
@@ -261,7 +271,7 @@ export class Replica extends Machine<ReplicaParts> {
     slot.writing = undefined
     this.#settled(writing.operations)
     // A stream of new keys must not push out the rows that are in use.
-    this.#advance(slot, !isNew)
+    this.#advance(slot, !isNew || writing.operations[0]?.staysCached === true)
     this.#trim()
   }
 

@@ -26,6 +26,8 @@ export interface RowOperation {
   readonly from: PeerId | undefined
   /** Memory that the operation holds. @default 0 */
   readonly bytes?: number
+  /** Keeps a new row in the cache, which most new rows leave at once. @default false */
+  readonly staysCached?: boolean
   /** After `'wait'`, `Replica.resume` calls this again. */
   apply(row: LocalRow | undefined): RowChange | 'wait'
   /** The result is durable. */

@@ -101,13 +101,15 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
         const [{ key, author, seen }, { wallMs }] = [put, this.io.now]
         taken = {
           key,
+          client,
           grants,
           author,
           before,
           after: mergeRecords(before, delta),
           written,
           wallMs,
-          seen
+          seen,
+          rewritable: noteKey => this.parts.operations.rewritable(noteKey)
         }
       }
       if (judge === undefined || grants === undefined) return true

@@ -140,7 +140,9 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
   note(note: Note, beside: Dot, request: RequestId): RowWrite | undefined {
     const { routing } = this.parts
     const put = {
-      ...note,
+      key: note.key,
+      value: note.value,
+      expiresAtMs: note.expiresAtMs,
       seen: nothingSeen,
       request: requestOf(request, note.value),
       w: 1,
@@ -153,7 +155,10 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const partition = partitionOfKey(routing.ring(), note.key)
     const coordination = new Coordination(this.parts, routing.self, put, '', partition)
     this.open.set(coordination.id, coordination)
-    return coordination.startBeside(beside)
+    const { onStored, staysCached = false } = note
+    if (onStored !== undefined)
+      coordination.callers.push(({ status }) => (status === 'ok' ? onStored() : undefined))
+    return coordination.startBeside(beside, staysCached)
   }
 
   ended(coordination: Coordination, name: string): void {
@@ -213,9 +218,9 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.parts.operations.mint(this.#from, this.#put, this.#begin(check))
   }
 
-  startBeside(write: Dot): RowWrite | undefined {
+  startBeside(write: Dot, staysCached: boolean): RowWrite | undefined {
     this.#isNote = true
-    return this.parts.operations.mintNote(this.#put, write, this.#begin(unchecked))
+    return this.parts.operations.mintNote(this.#put, write, staysCached, this.#begin(unchecked))
   }
 
   #begin({ admits, notes }: PutCheck): MintListener {

@@ -1,5 +1,6 @@
 /** The engine's side of `store/extension/hooks.ts`. */
 import { verdictsSince } from '../../../dynamo/protocol/wire/versions.ts'
+import { valueBytesMax } from '../../../dynamo/core/limits.ts'
 import type { EngineView } from '../../extension/hooks.ts'
 import type { Run } from '../driver/run.ts'
 
@@ -8,6 +9,10 @@ export function engineView(currentRun: () => Run): EngineView {
     logger: currentRun().options.logger,
     wasRestored: () => currentRun().connectivity.ownRestore !== undefined,
     islandMode: () => currentRun().ringPeer.islands.mode,
+    isNearlyFull: () => {
+      const { bytes, bytesMax = Infinity, isDiskLow } = currentRun().storage.status()
+      return isDiskLow === true || bytes > 0.875 * bytesMax - valueBytesMax
+    },
     validatingMembers: () => {
       const { ringPeer } = currentRun()
       const { serving, next } = ringPeer.rings()

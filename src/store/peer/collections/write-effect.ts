@@ -26,7 +26,7 @@ const unknownWriters = { ofReplica: () => undefined }
 const anyJson = json<unknown>()
 const wholeValue: Misfit = { isUnknown: false, path: [] }
 const noText = (): undefined => undefined
-const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
+export const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
   siblingInfo(sibling, unknownWriters, noText)
 
 export function changeOf({ before, after, written }: CheckedWrite): EntryChange {

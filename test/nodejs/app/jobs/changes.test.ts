@@ -134,7 +134,7 @@ test('a hook that keeps writing its own collection is stopped and reported', asy
   })
 })
 
-test('an edit writes a note, a line and a delete, and one of another collection nothing more', async () => {
+test('an edit writes a record, an event and a delete, and one of another collection nothing more', async () => {
   const { app, ada } = await firmWith({ onChange: { jobs() {} } })
   await app.settled()
   const written: string[] = []
@@ -144,7 +144,26 @@ test('an edit writes a note, a line and a delete, and one of another collection 
   await collectionsOf(ada.peer, model).team('firm').prices.put('valve', '3')
   await edit(ada, {})
   await app.settled()
-  expect(written).toEqual(['@jobs:', '@history', '@jobs:'])
+  expect(written).toEqual(['@history', '@jobs:', '@jobs:'])
+})
+
+test('without a hook, a history is whole when its write is acknowledged, and needs no queue', async () => {
+  const { app, ada, ben } = await firmWith()
+  const queued: string[] = []
+  app.peer.addEventListener('key:changed', ({ detail }) => {
+    queued.push(...(/@jobs:1:queue/.exec(Buffer.from(detail.key).toString()) ?? []))
+  })
+  const records = async () => (await linesOf(app.peer, 'jobs:firm').entries()).entries
+  await edit(ada, {})
+  const ids = new Set<unknown>()
+  for (const notes of ['G', 'Ga', 'Ga', 'Gas']) {
+    await edit(ben, { notes })
+    const [, ...typed] = await records()
+    expect(typed).toMatchObject([{ value: { before: { notes: '' }, after: { notes } } }])
+    ids.add(typed[0]?.id)
+  }
+  await jobsOf(app).delete('boiler')
+  expect([(await records()).length, ids.size, queued]).toEqual([3, 1, []])
 })
 
 test('the largest entry reaches its hook whole', async () => {

@@ -1,0 +1,60 @@
+/** Whether an entry's team is deleted or its user is erased. Such an entry gets no history or hook. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { userOfId } from '../../store/support/own-id.ts'
+import { userOfKey } from '../../store/support/user-name.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { erasedKeyOfHash, lockIn } from '../members/erasure-orders.ts'
+import { aboutId, teamListOf } from '../members/stored.ts'
+import type { CheckedCollection } from '../model/checked-model.ts'
+import { hashOf, teamOfName } from '../model/ids.ts'
+
+interface EntryName extends Pick<CheckedCollection, 'scope'> {
+  readonly list: string
+  readonly id: string
+}
+
+/** An erasure waits longer than this for the last writes. */
+const cacheMs = 1000
+
+export class ErasedEntries {
+  readonly #peer: Peer
+  readonly #signal: AbortSignal | undefined
+  readonly #cache = new RecentMap<string, { atMs: number; answer: Promise<boolean> }>(1024)
+
+  constructor(peer: Peer, signal?: AbortSignal) {
+    this.#peer = peer
+    this.#signal = signal
+  }
+
+  async has({ list, id, scope }: EntryName, nowMs: number): Promise<boolean> {
+    const team = scope === 'team' ? teamOfName(list) : undefined
+    if (team !== undefined && (await this.#cached(team, nowMs, () => this.#isDeleted(team))))
+      return true
+    const isPrivate = scope === 'private'
+    const group = list.split(/[:/]/)[1] ?? ''
+    const user = isPrivate ? userOfKey(group) : userOfId(id)
+    if (user === undefined && !isPrivate) return false
+    // The group of a user with a long name is `=HASH`.
+    const key = erasedKeyOfHash(user === undefined ? group.slice(1, 64) : hashOf(user))
+    return this.#cached(key + isPrivate, nowMs, async () => {
+      const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
+      const lock = lockIn((await this.#peer.get(key, options)).values)
+      return lock !== undefined && (isPrivate || lock.entries)
+    })
+  }
+
+  async #isDeleted(team: string): Promise<boolean> {
+    const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
+    const { value: about } = await teamListOf(this.#peer, team).get(aboutId, options)
+    return about !== undefined && about.name === undefined
+  }
+
+  #cached(name: string, nowMs: number, ask: () => Promise<boolean>): Promise<boolean> {
+    const known = this.#cache.get(name)
+    if (known !== undefined && Math.abs(nowMs - known.atMs) < cacheMs) return known.answer
+    const answer = ask()
+    this.#cache.set(name, { atMs: nowMs, answer })
+    return answer
+  }
+}

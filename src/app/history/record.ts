@@ -1,0 +1,94 @@
+/** Makes the history record of one change: who has changed which fields, from what to what. */
+import { historyLineBytesMax } from '../../dynamo/core/limits.ts'
+import { endingOf, userOfId } from '../../store/support/own-id.ts'
+import { anyJson } from '../actions/stored.ts'
+import type { ChangeOrigin } from '../model/history-types.ts'
+import type { Counts } from '../quota/counts.ts'
+import { isSameValue } from '../runtime/same-value.ts'
+import { boundsOf, type StoredLine } from './stored.ts'
+
+export interface RecordedChange extends ChangeOrigin {
+  readonly list: string
+  readonly id: string
+  readonly changeId: string
+  /** Sorts the changes of one entry. It begins with the time of a hybrid logical clock. */
+  readonly place: string
+  readonly source: string
+  readonly before: unknown
+  readonly after: unknown
+}
+
+export interface EncodedRecord {
+  readonly record: StoredLine
+  readonly bytes: Uint8Array
+}
+
+/** The record of an own entry ends with its author too, so it is erased with her entries. */
+export function recordIdOf({ list, id, place }: RecordedChange): string {
+  const author = userOfId(id)
+  return boundsOf(list, id).from + place + (author === undefined ? '' : endingOf(author))
+}
+
+/** Values are kept up to three quarters of a quota. Otherwise no delete would free any space. */
+export function mayKeepValues(counts: Counts | undefined, list: string): boolean {
+  const account = counts?.accountOf(list)
+  if (counts === undefined || account === undefined) return true
+  return (counts.ledger.get(account)?.bytes ?? 0) < 0.75 * (counts.bytesMaxOf(account) ?? Infinity)
+}
+
+/** The record also lacks the values if they are too large, or no JSON. */
+export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedRecord {
+  const { id: entry, user, sentBy, via, name, at, source } = change
+  const { fields, before, after } = differenceOf(change)
+  const type = typeOf(change)
+  const last = [change.place, change.changeId] as const
+  const head = { entry, type, user, sentBy, via, name, at, fields, last, source }
+  const whole = keepsValues ? encoded({ ...head, before, after }) : undefined
+  if (whole !== undefined) return whole
+  const bare = { ...head, lacksValues: true } as const
+  const smallest = { ...bare, fields: [] }
+  return encoded(bare) ?? { record: smallest, bytes: anyJson.encode(smallest) }
+}
+
+/** `undefined` for a record that is too large or too deep, or that JSON cannot hold. */
+export function encoded(given: StoredLine): EncodedRecord | undefined {
+  try {
+    // A codec's value may have a `Date`, for example, which the record keeps as text.
+    const record = JSON.parse(JSON.stringify(given)) as StoredLine
+    const bytes = anyJson.encode(record)
+    return bytes.length <= historyLineBytesMax ? { record, bytes } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function typeOf({ before, after }: RecordedChange): StoredLine['type'] {
+  if (before === undefined) return 'added'
+  return after === undefined ? 'deleted' : 'edited'
+}
+
+/** The fields that differ, or both whole values if one of them has no fields. */
+function differenceOf({
+  before,
+  after
+}: RecordedChange): Pick<StoredLine, 'fields' | 'before' | 'after'> {
+  const oldFields = fieldsOf(before)
+  const newFields = fieldsOf(after)
+  if (oldFields === undefined || newFields === undefined) return { fields: [], before, after }
+  const fields = [...new Set([...oldFields.keys(), ...newFields.keys()])].filter(
+    field => !isSameValue(oldFields.get(field), newFields.get(field))
+  )
+  const pick = (all: ReadonlyMap<string, unknown>): unknown =>
+    Object.fromEntries(fields.map(field => [field, all.get(field)]))
+  return {
+    fields,
+    before: before === undefined ? undefined : pick(oldFields),
+    after: after === undefined ? undefined : pick(newFields)
+  }
+}
+
+/** `undefined` for a value that has no fields. An absent entry counts as an empty record. */
+function fieldsOf(value: unknown = {}): ReadonlyMap<string, unknown> | undefined {
+  const isRecord = typeof value === 'object' && value !== null && !(Symbol.iterator in value)
+  return isRecord && !(value instanceof Date) ? new Map(Object.entries(value)) : undefined
+}

@@ -1,0 +1,123 @@
+/**
+ * Makes the history record that goes into a write's own commit. It runs within the coordinator's
+ * step, so it cannot wait for a read. A record that needs one is left to the queue (`README.md`).
+ */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { formatDot } from '../../dynamo/core/versions/dot.ts'
+import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { Note, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { hooksOf } from '../../store/extension/hooks.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { anyJson } from '../actions/stored.ts'
+import type { CheckedCollection } from '../model/checked-model.ts'
+import type { Counts } from '../quota/counts.ts'
+import { isSameValue } from '../runtime/same-value.ts'
+import { ErasedEntries } from './erased.ts'
+import { encoded, mayKeepValues, recordIdOf, recordOf, type RecordedChange } from './record.ts'
+import { linesOf, type StoredLine } from './stored.ts'
+import { extended, isTyped, typingPauseMsMax } from './typing.ts'
+
+/** A burst of typing in one entry, as of its last keystroke. */
+interface Burst extends Pick<RecordedChange, 'place' | 'at' | 'source'> {
+  readonly recordKey: Uint8Array
+  /** The entry's version. A write that finds another version comes after somebody else's edit. */
+  readonly version: string
+}
+
+const burstsMax = 16_384
+
+const versionOf = ({ siblings }: StoredRecord): string =>
+  siblings.map(({ dot }) => formatDot(dot)).join()
+
+export class HistoryRecorder {
+  /** The records whose check for an erasure is under way. */
+  pendingChecks = 0
+  readonly #peer: Peer
+  readonly #counts: Counts | undefined
+  readonly #erased: ErasedEntries
+  /** By the entry's key. */
+  readonly #bursts = new RecentMap<string, Burst>(burstsMax)
+  readonly #historyLists = new RecentMap<string, string>(1024)
+
+  constructor(peer: Peer, counts: Counts | undefined) {
+    this.#peer = peer
+    this.#counts = counts
+    this.#erased = new ErasedEntries(peer)
+  }
+
+  /** Returns no record for a write that changes nothing. */
+  record(
+    { history, scope }: CheckedCollection,
+    change: RecordedChange,
+    write: TakenWrite
+  ): readonly Note[] | 'queue' {
+    const burst = this.#takeBurst(change, write)
+    if (isSameValue(change.before, change.after)) {
+      if (burst !== undefined) this.#keepBurst(burst.recordKey, burst, write)
+      return []
+    }
+    // A delete may use the disk's reserve. Its record must not, or the delete would free nothing.
+    if (change.after === undefined && hooksOf(this.#peer).engine?.isNearlyFull()) return 'queue'
+
+    const { record, bytes } = recordOf(change, mayKeepValues(this.#counts, change.list))
+    const keepMs = history?.keepMs ?? Infinity
+    const expiresAtMs = keepMs === Infinity ? 0 : change.at + keepMs
+    const isTyping = isTyped(record)
+    if (isTyping && burst !== undefined) {
+      this.#keepBurst(burst.recordKey, change, write)
+      const cached = write.rewritable(burst.recordKey)
+      const previous = cached && (anyJson.decode(cached) as StoredLine)
+      if (previous?.last[0] !== burst.place) return 'queue'
+      const longer = extended(previous, record)
+      const value = longer && encoded(longer)?.bytes
+      if (value !== undefined) return [{ key: burst.recordKey, value, expiresAtMs }]
+    }
+
+    const key = keyBytes([this.#historyListOf(change.list), recordIdOf(change)])
+    if (isTyping) this.#keepBurst(key, change, write)
+    // An erasure first ends the tickets of pages. A back end can still write after it.
+    const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, scope)
+    return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
+  }
+
+  /** The burst that this change could continue. */
+  #takeBurst({ source, at }: RecordedChange, { key, before }: TakenWrite): Burst | undefined {
+    const burst = this.#bursts.take(toMapKey(key))
+    if (burst?.source !== source || at - burst.at > typingPauseMsMax) return undefined
+    return burst.version === versionOf(before) ? burst : undefined
+  }
+
+  #keepBurst(recordKey: Uint8Array, last: Burst | RecordedChange, write: TakenWrite): void {
+    const { place, at, source } = last
+    const version = versionOf(write.after)
+    this.#bursts.set(toMapKey(write.key), { recordKey, place, at, source, version })
+  }
+
+  #historyListOf(list: string): string {
+    const known = this.#historyLists.get(list)
+    if (known !== undefined) return known
+    const { list: name } = linesOf(this.#peer, list)
+    this.#historyLists.set(list, name)
+    return name
+  }
+
+  async #dropIfErased(
+    key: Uint8Array,
+    { list, id, at }: RecordedChange,
+    scope: CheckedCollection['scope']
+  ): Promise<void> {
+    this.pendingChecks += 1
+    try {
+      // The engine's step must end before the peer is called.
+      await Promise.resolve()
+      if (await this.#erased.has({ list, id, scope }, at))
+        await this.#peer.delete(key, null, { force: true })
+    } catch {
+      // In an outage the record stays until it expires, beside the entry that was written with it.
+    } finally {
+      this.pendingChecks -= 1
+    }
+  }
+}

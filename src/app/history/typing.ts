@@ -1,0 +1,37 @@
+/** Which edits are typing, and so share one history record. */
+import { isSameValue } from '../runtime/same-value.ts'
+import type { StoredLine } from './stored.ts'
+
+/** A longer pause ends a burst of typing. */
+export const typingPauseMsMax = 5000
+
+/** The record of the whole burst, or `undefined` if `next` does not continue `previous`. */
+export function extended(previous: StoredLine, next: StoredLine): StoredLine | undefined {
+  return continues(previous, next) ? { ...next, before: previous.before } : undefined
+}
+
+function continues(previous: StoredLine, next: StoredLine): boolean {
+  if (previous.source !== next.source || previous.user !== next.user) return false
+  if (previous.type !== 'edited' || next.at - previous.at > typingPauseMsMax) return false
+  // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
+  if (isSameValue(previous.before, next.after)) return false
+  return isSameValue(previous.after, next.before) && isTyped(previous) && isTyped(next)
+}
+
+/** "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it follows. */
+export function isTyped(next: StoredLine): boolean {
+  if (next.via !== 'page' || next.fields.length > 1) return false
+  const [before, after] = [next.before, next.after].map((value): unknown =>
+    next.fields[0] === undefined ? value : Reflect.get(Object(value), next.fields[0])
+  )
+  return typeof before === 'string' && typeof after === 'string' && isTyping(before, after)
+}
+
+/** True if text was inserted or deleted at one place. */
+function isTyping(before: string, after: string): boolean {
+  const [short, long] = before.length < after.length ? [before, after] : [after, before]
+  let start = 0
+  while (start < short.length && short[start] === long[start]) start++
+  // To empty a field at once, as when a job is taken from its technician, is a change of its own.
+  return long.endsWith(short.slice(start)) && (after !== '' || before.length === 1)
+}

@@ -1,0 +1,159 @@
+/** History records in their writes' commits, with several machines, crashes and a rolling deploy. */
+import { expect, test } from 'vitest'
+import { linesOf } from '../../../../src/app/history/stored.ts'
+import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
+import { ChangeNoter } from '../../../../src/app/jobs/noter.ts'
+import { Worker } from '../../../../src/app/jobs/worker.ts'
+import { checkedRules } from '../../../../src/app/model/rules.ts'
+import { noteWrites } from '../../../../src/app/runtime/write-check.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { record, text, type Peer } from '../../../../src/entry/server.ts'
+import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
+import { hooksOf } from '../../../../src/store/extension/hooks.ts'
+import { trackAuthors, writingAs } from '../../../../src/store/extension/write-author.ts'
+import { Stage, type Process } from './stage.ts'
+
+const access = { public: { orders: 'read' } } as const
+const older = defineModel({
+  collections: { orders: { of: record({ notes: text() }), history: true } },
+  ...access
+})
+const newer = defineModel({
+  collections: { orders: { of: record({ notes: text(), due: text() }), history: true } },
+  ...access
+})
+const groups = ['a', 'b', 'c', 'd', 'e', 'f']
+const ordersOf = (peer: Peer, group: string) => collectionsOf(peer, newer).everyone.orders.in(group)
+
+async function machinesOf(count: number, onChange = {}, first: object = newer) {
+  trackAuthors()
+  const stage = new Stage({ seed: 'history', partitions: 8 })
+  const { cluster } = stage
+  const deployed = new Set<PeerId>()
+  function serve(process: Process): Worker {
+    const declared = deployed.has(process.name) ? newer : (first as typeof newer)
+    const model = checkedRules(declared).model ?? expect.unreachable()
+    const work = declaredIn({ onChange }, declared)
+    noteWrites(process.peer, new ChangeNoter(process.peer, model, new Set(work.hooks.keys())))
+    const nowMs = (): number => process.surroundings.wallMs()
+    const unused = { counts: undefined, app: {} as never, onError() {} }
+    return new Worker({ ...process, ...work, ...unused, model, nowMs })
+  }
+  const machines = Array.from({ length: count }, () => stage.addBackEnd(serve, {}))
+  await cluster.comeUp()
+  const machine = (index: number) => machines[index % count] as PeerId
+  const inEachGroup = <Result>(
+    index: number,
+    work: (orders: ReturnType<typeof ordersOf>) => Promise<Result>
+  ) => cluster.ask(machine(index), peer => Promise.all(groups.map(id => work(ordersOf(peer, id)))))
+  return {
+    stage,
+    cluster,
+    machine,
+    edit: (index: number, changed: object) =>
+      inEachGroup(index, orders =>
+        writingAs({ via: 'page', user: 'ben' }, () =>
+          orders.update('boiler', old => ({ notes: '', due: '', ...old, ...changed }))
+        )
+      ),
+    async deploy(index: number) {
+      cluster.crash(machine(index))
+      deployed.add(machine(index))
+      cluster.start(machine(index))
+      await cluster.run(20_000)
+    },
+    /** Without the record that has added the entry. */
+    async expectEdits(wanted: readonly object[]) {
+      await cluster.run(30_000)
+      const all = await inEachGroup(0, orders => historyOf(orders, 'boiler').lines())
+      const edits = all.map(lines =>
+        lines
+          .toReversed()
+          .slice(1)
+          .map(({ after }) => after)
+      )
+      expect(edits).toEqual(groups.map(() => wanted))
+    }
+  }
+}
+
+test.each([1, 3, 5])(
+  'on %i machines a burst is one record, until a pause or an edit',
+  async count => {
+    const { cluster, edit, expectEdits, deploy } = await machinesOf(count)
+    for (const notes of ['', 'G', 'Ga', 'Gas']) await edit(0, { notes })
+    await cluster.run(6000)
+    for (const notes of ['Gas s', 'Gas sm']) await edit(0, { notes })
+    await edit(1, { due: 'May' })
+    for (const notes of ['Gas sme', 'Gas smell']) await edit(0, { notes })
+    await deploy(0)
+    await expectEdits([
+      { notes: 'Gas' },
+      { notes: 'Gas sm' },
+      { due: 'May' },
+      { notes: 'Gas smell' }
+    ])
+  }
+)
+
+test.each([3, 5])('on %i machines with wrong clocks, records keep their order', async count => {
+  const { cluster, machine, edit, expectEdits } = await machinesOf(count)
+  await edit(0, {})
+  cluster.peer(machine(1)).clock.wallSkewMs += 20_000
+  const edits = Array.from({ length: 8 }, (_, index) => ({ notes: `${index}` }))
+  for (const [index, changed] of edits.entries()) await edit(index, changed)
+  await expectEdits(edits)
+})
+
+test('a write that two servers have each taken is shown once', async () => {
+  const { stage, cluster, machine } = await machinesOf(3)
+  const writer = stage.addBackEnd(() => {})
+  await cluster.comeUp()
+  const put = (notes: string) =>
+    cluster.ask(writer, peer => ordersOf(peer, 'a').put('boiler', { notes, due: '' }))
+  await put('open')
+  await cluster.run(2000)
+  // The first server that takes the write can tell nobody of it.
+  let first: PeerId | undefined
+  const servers = [0, 1, 2].map(machine)
+  for (const server of servers) {
+    const noter = await cluster.ask(
+      server,
+      async peer => hooksOf(peer).noter ?? expect.unreachable()
+    )
+    const notesOf = noter.notesOf.bind(noter)
+    noter.notesOf = write => {
+      if (first === undefined) cluster.network.isolate((first = server), true)
+      return notesOf(write)
+    }
+  }
+  await put('paid')
+  await cluster.run(10_000)
+  cluster.network.reconnect(first ?? expect.unreachable())
+  await cluster.run(30_000)
+  const stored = await cluster.ask(writer, peer => linesOf(peer, 'orders:a').keys())
+  const lines = await cluster.ask(writer, peer => historyOf(ordersOf(peer, 'a'), 'boiler').lines())
+  expect([stored.length, lines.map(({ after }) => after?.notes)]).toEqual([3, ['paid', 'open']])
+})
+
+test.each([3, 5])('of %i machines, the old ones leave a new field to a new one', async count => {
+  const called = new Set<string>()
+  const orders = ({ list, after }: { list: string; after: { due?: string } }): void => {
+    if (after.due === 'May') called.add(list)
+  }
+  const { cluster, edit, deploy, expectEdits } = await machinesOf(count, { orders }, older)
+  await deploy(0)
+  for (const due of ['', 'May']) await edit(0, { due })
+  await cluster.run(10_000)
+  for (let index = 1; index < count; index++) await deploy(index)
+  await expectEdits([{ due: 'May' }])
+  expect(called.size).toBe(groups.length)
+})
+
+test('a back end that writes a field outside its own model waits for no deploy', async () => {
+  let calls = 0
+  const { cluster, edit } = await machinesOf(1, { orders: () => (calls += 1) }, older)
+  await edit(0, { notes: 'Gas', due: 'May' })
+  await cluster.run(10_000)
+  expect(calls).toBe(groups.length)
+})
