@@ -3,7 +3,6 @@ import { historyLineBytesMax } from '../../dynamo/core/limits.ts'
 import { endingOf, userOfId } from '../../store/support/own-id.ts'
 import { anyJson } from '../actions/stored.ts'
 import type { ChangeOrigin } from '../model/history-types.ts'
-import type { Counts } from '../quota/counts.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 import { boundsOf, type StoredLine } from './stored.ts'
 
@@ -27,13 +26,6 @@ export interface EncodedRecord {
 export function recordIdOf({ list, id, place }: RecordedChange): string {
   const author = userOfId(id)
   return boundsOf(list, id).from + place + (author === undefined ? '' : endingOf(author))
-}
-
-/** Values are kept up to three quarters of a quota. Otherwise no delete would free any space. */
-export function mayKeepValues(counts: Counts | undefined, list: string): boolean {
-  const account = counts?.accountOf(list)
-  if (counts === undefined || account === undefined) return true
-  return (counts.ledger.get(account)?.bytes ?? 0) < 0.75 * (counts.bytesMaxOf(account) ?? Infinity)
 }
 
 /** The record also lacks the values if they are too large, or no JSON. */

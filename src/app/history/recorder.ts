@@ -15,7 +15,7 @@ import type { CheckedCollection } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 import { ErasedEntries } from './erased.ts'
-import { encoded, mayKeepValues, recordIdOf, recordOf, type RecordedChange } from './record.ts'
+import { encoded, recordIdOf, recordOf, type RecordedChange } from './record.ts'
 import { linesOf, type StoredLine } from './stored.ts'
 import { extended, isTyped, typingPauseMsMax } from './typing.ts'
 
@@ -61,7 +61,8 @@ export class HistoryRecorder {
     // A delete may use the disk's reserve. Its record must not, or the delete would free nothing.
     if (change.after === undefined && hooksOf(this.#peer).engine?.isNearlyFull()) return 'queue'
 
-    const { record, bytes } = recordOf(change, mayKeepValues(this.#counts, change.list))
+    const keepsValues = this.#counts?.hasHistorySpace(change.list) ?? true
+    const { record, bytes } = recordOf(change, keepsValues)
     const keepMs = history?.keepMs ?? Infinity
     const expiresAtMs = keepMs === Infinity ? 0 : change.at + keepMs
     const isTyping = isTyped(record)

@@ -7,7 +7,6 @@ import { orderItem } from '../actions/operator.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 import { ErasedEntries } from '../history/erased.ts'
-import { mayKeepValues } from '../history/record.ts'
 import { writeRecord } from '../history/write.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
@@ -47,7 +46,7 @@ export class Changes {
     if (found === undefined) return false
     const change = { ...found, place: placeOf(item) }
     try {
-      const keepsValues = mayKeepValues(this.#parts.counts, change.list)
+      const keepsValues = this.#parts.counts?.hasHistorySpace(change.list) ?? true
       await writeRecord(this.#parts, change, { keepMs, keepsValues })
     } catch (error) {
       // A delete must free space on a full server.
