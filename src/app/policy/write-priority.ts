@@ -15,7 +15,7 @@ import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
 
 /** The store itself gives each delete 7 / 8. */
 const shares = {
-  /** A delete's history record without values. Until it is stored, the queue has those values. */
+  /** A history record without values. Until it is stored, the queue keeps the deleted bytes. */
   bareHistory: 2 / 8,
   /** A user must be able to log in, to free space. */
   login: 3 / 8,
@@ -46,9 +46,8 @@ function shareOfAccount({ key, isDelete, values }: ReplicaWrite): number {
 }
 
 function isBareHistory(value: Uint8Array): boolean {
-  const { type, lacksValues, before } = fieldsOf(jsonOf(value))
-  // The record of an edit shares the edit's commit, which must not get into the reserve with it.
-  return type === 'deleted' && lacksValues === true && before === undefined
+  const { lacksValues, before } = fieldsOf(jsonOf(value))
+  return lacksValues === true && before === undefined
 }
 
 /** An action's id is a segment of the keys about it, and a field in the lists of actions. */

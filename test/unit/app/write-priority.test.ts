@@ -22,7 +22,6 @@ test.each<[string, string | string[], string | Uint8Array, number]>([
   ['the end of a login', ['@accounts:auth:session', 'a'], `{}${trailer}`, 8],
   ['a sign-up', ['@accounts:auth:@notes', 'sign-up/01'], '{}', 0],
   ['a history record without values', history, '{"type":"deleted","lacksValues":true}', 2],
-  ['such a record of an edit', history, '{"type":"edited","lacksValues":true}', 0],
   [
     "a history record with that field in the user's value",
     history,

@@ -1,5 +1,6 @@
 /** A machine that is cut off from the others, with real sockets, folders and accounts. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { createServer as createHttpServer } from 'node:http'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { once } from 'node:events'
@@ -16,6 +17,7 @@ import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
 import { readText } from '../../../setup/project.ts'
 import { hireStaff, startMachine, type MachineOptions } from '../../../setup/restaurant/machine.ts'
 import { model, newOrder, team } from '../../../setup/restaurant/model.ts'
+import { smallS3 } from '../../../setup/small-s3.ts'
 import { eventually, until } from '../../../setup/until.ts'
 import { backEnd, listening, smallRing } from './app.ts'
 
@@ -82,7 +84,10 @@ test(
       'edge-banner.js'
     )
     const [first, second, site] = await Promise.all([listening(), listening(), listening()])
-    const uplink = await uplinkTo([first.port, second.port])
+    const bucket = await listening(createHttpServer(smallS3()))
+    const uplink = await uplinkTo([first.port, second.port, bucket.port])
+    const credentials = { accessKeyId: 'id', secretAccessKey: 'key' }
+    const backupAt = (url = '') => ({ to: `${url}/files/backup`, credentials, delayMs: 200 })
     const hooked = new Set<string>()
     const shared = { key, peer: quiet, files: { storage: folderStorage(await temporaryFolder()) } }
     async function machine(
@@ -90,7 +95,13 @@ test(
       own: Partial<MachineOptions>,
       start?: typeof startServer
     ) {
-      const options = { ...shared, onError() {}, data: await temporaryFolder(), ...own }
+      const options = {
+        ...shared,
+        backup: backupAt(bucket.url),
+        onError() {},
+        data: await temporaryFolder(),
+        ...own
+      }
       const started = await startMachine(options, change => hooked.add(change), start)
       const kill = () => started.mesh.peer.stop().then(started.mesh.stop)
       onTestFinished(kill)
@@ -100,7 +111,11 @@ test(
     const cloud = await machine(first, { startAnew: true })
     const cookies = await hireStaff(cloud)
     await machine(second, { machines: [first.url] })
-    const ofBox = { data: await temporaryFolder(), machines: uplink.urls }
+    const ofBox = {
+      data: await temporaryFolder(),
+      machines: uplink.urls.slice(0, 2),
+      backup: backupAt(uplink.urls[2])
+    }
     const box = await machine(site, ofBox, startBox)
     const cyd = await tabletAt(site.url, 'cyd', cookies.get('cyd'))
     const [banner, kitchen] = [{ textContent: '' }, cyd.orders.live()]
@@ -127,9 +142,12 @@ test(
     uplink.set(true)
     await until(() => ben.peer.status().refusal)
     await until(() => banner.textContent === '' && kitchen.snapshot().entries.length === 2)
+    await until(() => mesh.backup?.status().state === 'ok')
     await until(() => hooked.has('1 by ben') && hooked.has('1 by cyd'))
-    const lines = await historyOf(cloud.orders, '1').lines()
-    expect(lines.map(({ user }) => user)).toEqual(['cyd', 'ben'])
+    await eventually(async () => {
+      const lines = await historyOf(cloud.orders, '1').lines()
+      expect(lines.map(({ user }) => user)).toEqual(['cyd', 'ben'])
+    })
     await eventually(async () =>
       expect(await cloud.dishes.keys()).toEqual(['north:1', 'north:delivery'])
     )
