@@ -43,7 +43,11 @@ async function measure(label: string, build: string): Promise<void> {
   }
 
   async function connect(_: unknown, user: number) {
-    const grants = [{ prefix: '', read: true, write: true }]
+    const grants = ['plain', 'audited', '@history.1.audited'].map(prefix => ({
+      prefix,
+      read: true,
+      write: true
+    }))
     const peer = await server.createPeer({
       cluster: 'history',
       authority: server.authorityOf(key),
@@ -57,6 +61,7 @@ async function measure(label: string, build: string): Promise<void> {
       list.live().subscribe(() => {})
       return list
     }
+    while (peer.status().connections.length === 0) await sleep(100)
     return { peer, user, plain: watch('plain'), audited: watch('audited') }
   }
   const devices = await Promise.all(Array.from({ length: users }, connect))
@@ -67,9 +72,10 @@ async function measure(label: string, build: string): Promise<void> {
       for (let count = 0; count < editsOfUser; count++) {
         // Titles of one length are no typing, so each edit gets a record.
         const title = `${1e6 + edits++}`
-        await Promise.all([list.update(`${user}`, () => ({ title, done: false })), sleep(1000)])
+        const saved = list.update(`${user}`, () => ({ title, done: false }))
+        // The outbox would merge two edits that are both unsent.
+        await Promise.all([saved.then(() => peer.sent()), sleep(1000)])
       }
-      await peer.sent()
     })
     await Promise.all(editing)
     return users * editsOfUser

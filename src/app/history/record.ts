@@ -51,12 +51,17 @@ export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedR
 }
 
 /** `undefined` for a record that is too large or too deep, or that JSON cannot hold. */
-export function encoded(given: StoredLine): EncodedRecord | undefined {
+export function encoded(record: StoredLine): EncodedRecord | undefined {
+  // A codec's value may have a `Date`, for example, which the second attempt turns into text.
+  const result =
+    attempt(() => record) ?? attempt(() => JSON.parse(JSON.stringify(record)) as StoredLine)
+  return result !== undefined && result.bytes.length <= historyLineBytesMax ? result : undefined
+}
+
+function attempt(make: () => StoredLine): EncodedRecord | undefined {
   try {
-    // A codec's value may have a `Date`, for example, which the record keeps as text.
-    const record = JSON.parse(JSON.stringify(given)) as StoredLine
-    const bytes = anyJson.encode(record)
-    return bytes.length <= historyLineBytesMax ? { record, bytes } : undefined
+    const record = make()
+    return { record, bytes: anyJson.encode(record) }
   } catch {
     return undefined
   }

@@ -210,6 +210,10 @@ passed(`the bill and the photo are through after ${secondsSince(backAtMs)}`)
 
 for (const [id, waiter] of ledger) {
   await poll(`the hooks of ${id}`, () => [waiter, 'cyd'].every(by => hooked.has(`${id} by ${by}`)))
+  await poll(
+    `the history of ${id}`,
+    async () => (await historyOf(cloud.orders, id).lines()).length >= 2
+  )
   const lines = await historyOf(cloud.orders, id).lines()
   const authors = lines.filter(({ after }) => after?.billed !== 1).map(({ user }) => user)
   assert.deepEqual(authors, ['cyd', waiter], id)

@@ -96,8 +96,8 @@ export const dayBugs: readonly PlantedBug[] = [
     name: 'tombstone-has-no-reserve',
     breaks: 'a full server refuses the delete of a small value',
     file: 'store/engine/disk/reserve-use.ts',
-    find: 'let share = isDelete ? shares.delete : 0',
-    replace: 'let share = 0',
+    find: 'const share = isDelete ? shares.delete : 0',
+    replace: 'const share = 0',
     day: true,
     check: 'LOCKED-OUT'
   },

@@ -19,15 +19,14 @@ export function withReserve(batch: Batch, policy: ReplicaPolicy): Batch {
 }
 
 function shareOf(batch: Batch, policy: ReplicaPolicy): number {
-  const records = putsOf(batch, prefixes.row)
-  if (records.length === 0 && putsOf(batch, prefixes.value).length === 0) return shares.metadata
+  // The write's own record comes last. Those before it only share its commit, as its history does.
+  const record = putsOf(batch, prefixes.row).at(-1)
+  if (record === undefined && putsOf(batch, prefixes.value).length === 0) return shares.metadata
   const isDelete = putsOf(batch, prefixes.tombstone).length > 0
-  let share = isDelete ? shares.delete : 0
-  for (const record of records) {
-    const values = (): readonly Uint8Array[] => valuesOf(record, batch)
-    share = Math.max(share, policy.reserveShareOf({ key: keyOfRow(record.key), isDelete, values }))
-  }
-  return share
+  const share = isDelete ? shares.delete : 0
+  if (record === undefined) return share
+  const values = (): readonly Uint8Array[] => valuesOf(record, batch)
+  return Math.max(share, policy.reserveShareOf({ key: keyOfRow(record.key), isDelete, values }))
 }
 
 /** Small values are in the record. Each large value has a row of its own. */

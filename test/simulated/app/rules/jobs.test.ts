@@ -175,6 +175,10 @@ test('on a full server, a delete gets a line without its values, and its call', 
   await cluster.run(10_000)
   const { storage } = cluster.peer(machine(0))
   storage.limit = limitOf(storage, storage.status().bytes)
+  // Its record expires, and must not take it into the reserve of deletes.
+  await expect(cluster.ask(machine(0), peer => metersOf(peer).put('b', 1))).rejects.toMatchObject({
+    code: 'ERR_QUOTA'
+  })
   await cluster.ask(machine(0), peer => metersOf(peer).delete('a'))
   await cluster.run(10_000)
   const [line] = await cluster.ask(machine(0), peer => historyOf(metersOf(peer), 'a').lines())
