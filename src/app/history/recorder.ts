@@ -61,8 +61,7 @@ export class HistoryRecorder {
     // A delete may use the disk's reserve. Its record must not, or the delete would free nothing.
     if (change.after === undefined && hooksOf(this.#peer).engine?.isNearlyFull()) return 'queue'
 
-    const keepsValues = this.#counts?.hasHistorySpace(change.list) ?? true
-    const { record, bytes } = recordOf(change, keepsValues)
+    const { record, bytes } = recordOf(change, this.#keepsValues(change))
     const keepMs = history?.keepMs ?? Infinity
     const expiresAtMs = keepMs === Infinity ? 0 : change.at + keepMs
     const isTyping = isTyped(record)
@@ -81,6 +80,10 @@ export class HistoryRecorder {
     // An erasure first ends the tickets of pages. A back end can still write after it.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, scope)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
+  }
+
+  #keepsValues({ list }: RecordedChange): boolean {
+    return this.#counts?.hasHistorySpace(list) ?? true
   }
 
   /** The burst that this change could continue. */

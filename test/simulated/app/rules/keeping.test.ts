@@ -244,6 +244,6 @@ test('an answered action keeps no large plan or step result, and never runs with
   await onServer(peer => peer.deleteList(answersList(sender)))
   await writeInbox([{ id, name: 'print' }])
   await cluster.run(10_000)
-  expect((await answers()).map(({ texts }) => texts)).toEqual([['{"changed":[]}']])
+  expect(await answers()).toMatchObject([{ itemText: id, texts: ['{"changed":[]}'] }])
   expect(steps).toHaveLength(1)
 })
