@@ -1,47 +1,53 @@
-/** The option `derived` of a back end, which takes the groups of a derivation from the model. */
+/** The option `derived` of a back end, which takes the groups of a view from the model. */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { CollectionChanges } from '../../store/api/changes.ts'
-import { pause } from '../../store/support/pause.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { ProposerParts } from '../agree/paxos.ts'
-import type { CheckedModel } from '../model/checked-model.ts'
 import type { NamesUnder } from '../members/erasing.ts'
-import { userGroup } from '../model/ids.ts'
 import { allTeamsOf, type SummaryRow } from '../members/stored.ts'
+import type { CheckedModel } from '../model/checked-model.ts'
+import { userGroup } from '../model/ids.ts'
 import { Deriver } from './deriver.ts'
+import { tracedName } from './hook-depth.ts'
 import type { DerivedList, DerivedRow, Lists } from './types.ts'
+import { ownList, type SourcePath, type View } from './view.ts'
 
-export interface DerivingParts extends ProposerParts {
+interface BackEnd extends Pick<ProposerParts, 'peer' | 'surroundings'> {
   readonly model: CheckedModel
   readonly namesUnder: NamesUnder
+  /** The result of `tracedNames`. */
+  readonly traced: readonly string[]
   readonly onError: (error: unknown) => void
 }
 
-export type DeclaredDerivation = Deriver<unknown, unknown, SummaryRow>
+export type DeclaredDerivation = Deriver
 
-/** A back end may have crashed after it wrote the first row of a user, whose source is gone. */
-const listAgainMs = 600_000
+/** `in` adds a colon and the group to a list's name, with a backslash before each `:` and `\`. */
+const groupInName = /:((?:[^:\\]|\\[:\\])*)/g
+const oneUserGroup = /^:[^:/\\]+$/
 
 export function deriveDeclared(
-  parts: DerivingParts,
+  backEnd: BackEnd,
   into: string,
-  { from, rows }: DerivedList
+  { from, rows, subgroups, version }: DerivedList
 ): DeclaredDerivation {
-  const { peer, surroundings, model, onError } = parts
+  const { peer, surroundings, model, onError } = backEnd
   const listsOf = (name: string): Lists<unknown> =>
     Reflect.get(model.open(peer).all, name) as Lists<unknown>
   const scope = model.collections.get(into)?.scope
-  const [teams, users] = [allTeamsOf(peer), new UserGroups(parts, into)]
+  const isFromTeams = model.collections.get(from)?.scope === 'team'
 
   function rowsOf(
     source: unknown,
     summary: SummaryRow | undefined,
-    { id, group: team }: { id: string; group: string | undefined }
+    id: string,
+    [group, ...path]: SourcePath
   ): readonly DerivedRow<unknown>[] {
     const members = summary?.members
     if (members?.length === 0) return []
-    const given = rows(source, { id, team, members: members ?? [] })
-    // The deriver says what is wrong with anything else.
+    const team = isFromTeams ? group : undefined
+    const about = { id, team, members: members ?? [] }
+    const given = rows(source, subgroups === true ? { ...about, subgroups: path } : about)
+    // The view says what is wrong with anything else.
     const isArray: boolean = Array.isArray(given)
     if (!isArray) return given
     return given.flatMap(({ value, ...row }) => {
@@ -53,54 +59,47 @@ export function deriveDeclared(
       if (scope !== 'private') return [{ group: scope === 'team' ? team : undefined, value }]
       // A job that still names Ben must not reach him after he has left the team.
       if (!row.user || members?.some(({ user }) => user === row.user) === false) return []
-      return [{ group: users.add(userGroup(row.user)), value }]
+      return [{ group: userGroup(row.user), value }]
     })
   }
 
-  const options = {
-    from: listsOf(from),
-    fromGroups: model.collections.get(from)?.scope === 'team' ? teams : undefined,
-    into: listsOf(into),
-    intoGroups: scope === 'private' ? users : scope === 'team' ? teams : undefined,
-    rows: rowsOf
+  async function* listUsers(signal: AbortSignal): AsyncGenerator<string> {
+    for await (const groups of storedGroups(backEnd, into, oneUserGroup, signal)) yield* groups
   }
-  return new Deriver(surroundings, peer, options, onError)
+
+  async function* listSubgroups(signal: AbortSignal): AsyncGenerator<SourcePath> {
+    for await (const groups of storedGroups(backEnd, from, /^:/, signal)) {
+      const [group = ownList, ...path] = isFromTeams ? groups : [ownList, ...groups]
+      if (path.length > 0) yield [group, ...path]
+    }
+  }
+
+  const view: View = {
+    from: listsOf(from),
+    fromGroups: isFromTeams ? allTeamsOf(peer) : undefined,
+    into: listsOf(into),
+    intoGroups: scope === 'team' ? allTeamsOf(peer) : undefined,
+    rows: rowsOf,
+    version,
+    code: `${model.revision} ${String(rows)}`,
+    keepsGroup: scope === 'team',
+    listTargets: scope === 'private' ? listUsers : undefined,
+    listSubgroups: subgroups === false ? undefined : listSubgroups,
+    followsSubgroups: subgroups === true,
+    tracesHooks: backEnd.traced.includes(tracedName(into))
+  }
+  return new Deriver(surroundings, peer, view, onError)
 }
 
-/** The groups of a private collection that have rows or should have some, as a feed. */
-class UserGroups {
-  readonly #parts: DerivingParts
-  readonly #name: string
-  readonly #groups = new Set<string>()
-  readonly #fresh: string[] = []
-  #waiting = new AbortController()
-
-  constructor(parts: DerivingParts, name: string) {
-    this.#parts = parts
-    this.#name = name
-    parts.signal.addEventListener('abort', () => this.#waiting.abort())
-  }
-
-  add(group: string): string {
-    if (this.#groups.has(group)) return group
-    this.#groups.add(group)
-    this.#fresh.push(group)
-    this.#waiting.abort()
-    return group
-  }
-
-  async *changes(): AsyncGenerator<CollectionChanges<unknown>> {
-    const { peer, surroundings, namesUnder, signal } = this.#parts
-    for (let listAtMs = 0; !signal.aborted;) {
-      if (surroundings.monotonicMs() >= listAtMs) {
-        for await (const list of namesUnder(peer, 'lists', utf8(this.#name), signal, /^:[^:/\\]+$/))
-          this.add(textOf(list)?.slice(this.#name.length + 1) ?? '=')
-        listAtMs = surroundings.monotonicMs() + listAgainMs
-      }
-      this.#waiting = new AbortController()
-      const changes = this.#fresh.splice(0).map(id => ({ id, value: true }))
-      yield { changes, unreadable: [], cursor: '', reset: false, isCurrent: true }
-      await pause(surroundings, listAgainMs, signal.aborted ? signal : this.#waiting.signal)
-    }
+/** For each stored list of a collection, the arguments of the calls of `in` that lead to it. */
+async function* storedGroups(
+  { peer, namesUnder }: BackEnd,
+  collection: string,
+  rest: RegExp,
+  signal: AbortSignal
+): AsyncGenerator<readonly string[]> {
+  for await (const list of namesUnder(peer, 'lists', utf8(collection), signal, rest)) {
+    const groups = textOf(list)?.slice(collection.length).matchAll(groupInName) ?? []
+    yield Array.from(groups, ([, group = '']) => group.replaceAll(/\\(.)/g, '$1'))
   }
 }

@@ -5,11 +5,12 @@ import { realSurroundings } from '../../store/support/surroundings.ts'
 import { Deriver } from './deriver.ts'
 import { takeOver } from './takeover.ts'
 import type { Derivation, DeriveOptions } from './types.ts'
+import { isVersion, viewOf } from './view.ts'
 
 /**
  * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
- * stopped or the peer is. Several back ends may run the same derivation. Each holds all sources and
- * all rows in memory, and reads them at its start. A further call with the same peer, `into` and
+ * stopped or the peer is. Several back ends may run the same derivation. A start resumes from a
+ * checkpoint, and memory does not grow with the sources. A further call with the same peer, `into` and
  * `intoGroups` takes those lists over, as when a module is reloaded. If you stop it, the earlier
  * derivation goes on.
  *
@@ -19,7 +20,7 @@ export function derive<Source, Value, Group = undefined>(
   peer: Peer,
   options: DeriveOptions<Source, Value, Group>
 ): Derivation {
-  const names = ['from', 'fromGroups', 'into', 'intoGroups', 'rows', 'onError']
+  const names = ['from', 'fromGroups', 'into', 'intoGroups', 'rows', 'version', 'onError']
   const reader = new OptionReader('derive', options, names)
   const need = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -35,13 +36,14 @@ export function derive<Source, Value, Group = undefined>(
   }
   const onError = reader.get('onError') ?? printDeriveError
   need(typeof reader.get('rows') === 'function', 'rows must be a function')
+  need(isVersion(reader.get('version')), 'version must be a text or a number')
   need(typeof onError === 'function', 'onError must be a function')
   reader.finish()
   need(options.from.list !== options.into.list, 'into must be another collection than from')
   reader.finish()
   const own = { ...options }
   const start = (): Derivation =>
-    new Deriver(realSurroundings, peer, own, onError as typeof printDeriveError)
+    new Deriver(realSurroundings, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups = [''], rows } = own
   const groups: unknown =
     'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()

@@ -45,6 +45,12 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
     names: { readonly id: string; readonly group: string | undefined }
   ) => readonly DerivedRow<NoInfer<Value>>[]
   /**
+   * Your promise that `rows`, with all that it uses, gives the same rows as at the last start with
+   * this version. Such a start reads no unchanged source. Your app's commit hash is a safe choice.
+   * @default none, so each start checks all rows in the background
+   */
+  readonly version?: string | number | undefined
+  /**
    * Gets what `rows` throws, and each entry or write that fails. A source that fails has no rows.
    * The error for a row that cannot be written names its source in `details.source`.
    * @default it is written to the console
@@ -67,8 +73,21 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
       readonly id: string
       readonly team: string | undefined
       readonly members: readonly { readonly user: string; readonly role: string }[]
+      /** With the option `subgroups`: `['2027-03']` for a source in `visits.in('2027-03')`. */
+      readonly subgroups?: readonly string[]
     }
   ) => readonly { readonly user?: string | undefined; readonly value: Value }[]
+  /**
+   * True gives rows to the entries in subgroups of `from` too, with the id `TEAM/SUBGROUP:ID`.
+   * @default they are left out, and `onError` is told if there are any
+   */
+  readonly subgroups?: boolean | undefined
+  /**
+   * Your promise that `rows`, with all that it uses, gives the same rows as at the last start with
+   * this version. Such a start reads no unchanged source. Your app's commit hash is a safe choice.
+   * @default none, so each start checks all rows in the background
+   */
+  readonly version?: string | number | undefined
 }
 
 /** A running derivation. It ends with its peer. */
@@ -81,9 +100,9 @@ export interface Derivation {
    */
   settled(): Promise<void>
   /**
-   * Returns how many lists it follows, how many of them are not current, how many sources and rows
-   * they have, how many rows are left out or differ from their sources, and counts of writes and
-   * errors since the start.
+   * Returns how many lists it follows, how many of them are not current or are being scanned, and
+   * how many changes wait. Since the start, it counts writes and errors, and up to 10,000 each of the
+   * sources, the rows and the left-out rows that it has met.
    *
    * @example console.log(derivation.metrics()['derive.differing'])
    */

@@ -10,6 +10,7 @@ import { printFailure } from '../actions/calls.ts'
 import { jobHooksOf } from '../actions/job-starts.ts'
 import { deriveDeclared, type DeclaredDerivation } from '../derive/declared.ts'
 import { printDeriveError } from '../derive/derive.ts'
+import { tracedNames } from '../derive/hook-depth.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { declaredIn, type Declared } from './declarations.ts'
@@ -45,12 +46,15 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   const basics = { ...given, surroundings, signal: ending.signal }
   const start = jobStartOf(parts, new TakenIds(parts))
   jobHooksOf(peer).startJob = start
+  const traced = tracedNames(declared.derived, hooks.keys())
   const isNoting = hooks.size > 0 || keepsHistory(model)
   noteWrites(
     peer,
-    model && isNoting ? new ChangeNoter(peer, model, new Set(hooks.keys())) : undefined
+    model && isNoting
+      ? new ChangeNoter(peer, model, new Set([...hooks.keys(), ...traced]))
+      : undefined
   )
-  if (model !== undefined) void publishHooked(basics, [...hooks.keys()])
+  if (model !== undefined) void publishHooked(basics, [...hooks.keys(), ...traced])
   const published = publishSchedules(
     basics,
     [...declared.schedules.values()],
@@ -61,7 +65,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   if (worker !== undefined) trackAuthors()
   const { onError = printDeriveError } = given
   const derivations = [...declared.derived].flatMap(([into, list]) =>
-    model ? deriveDeclared({ ...basics, model, onError }, into, list) : []
+    model ? deriveDeclared({ ...basics, model, traced, onError }, into, list) : []
   )
   return {
     worker,

@@ -2,6 +2,7 @@
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import type { DerivedList } from '../derive/types.ts'
+import { isVersion } from '../derive/view.ts'
 import { checkedRules, entriesOf, type AppRules } from '../model/rules.ts'
 import { Schedule } from './schedules.ts'
 import type { ChangedEntry, JobDefinition } from './types.ts'
@@ -39,7 +40,11 @@ export function declaredIn(
   }
   for (const [name, list] of derived) {
     const where = `derived.${name}`
-    const ofList = new OptionReader(where, list ?? null, ['from', 'rows'])
+    const ofList = new OptionReader(where, list ?? null, ['from', 'rows', 'subgroups', 'version'])
+    if (typeof (ofList.get('subgroups') ?? false) !== 'boolean')
+      ofList.problem('ERR_OPTIONS', 'subgroups must be true or false')
+    if (!isVersion(ofList.get('version')))
+      ofList.problem('ERR_OPTIONS', 'version must be a text or a number')
     ofList.finish()
     const [into, from] = [scopeOf(name, where), scopeOf(ofList.get('from'), `${where}.from`)]
     if (typeof ofList.get('rows') !== 'function') problem(`${where}.rows must be a function`)

@@ -15,6 +15,7 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
+import { depthRecord, tracedName } from '../derive/hook-depth.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import { holderOf } from '../validation/labels.ts'
 import { encodeNote, furtherKeysOf } from './note.ts'
@@ -47,6 +48,7 @@ export class ChangeNoter implements Noter {
   covers(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
     const name = collectionOf((list && textOf(list)) ?? '')
+    if (this.hooked?.has(tracedName(name)) === true) return true
     const { options, encrypted, history } = this.#model.collections.get(name) ?? {}
     return !!options && !encrypted && (history !== undefined || this.hooked?.has(name) !== false)
   }
@@ -65,6 +67,9 @@ export class ChangeNoter implements Noter {
     if (list === undefined || id === undefined || via === 'erasure') return []
     const collection = collectionOf(list)
     const { history } = this.#model.collections.get(collection) ?? {}
+    const isTraced = depth !== undefined && this.hooked?.has(tracedName(collection)) === true
+    const traces = isTraced ? [depthRecord([list, id], write, depth)] : []
+    if (history === undefined && this.hooked?.has(collection) === false) return traces
     const before = maximalSiblings(write.before).filter(isAtHand)
     const after = maximalSiblings(write.after).filter(isAtHand)
     const times = [this.#clock.time, ...before.map(({ wallTime }) => wallTime)]
@@ -94,6 +99,7 @@ export class ChangeNoter implements Noter {
     return keys
       .map((key, at) => ({ key: keyBytes(key), value: parts[at] as Uint8Array, expiresAtMs }))
       .reverse()
+      .concat(traces)
   }
 
   /**

@@ -13,6 +13,8 @@ export const reservedKeys = {
   actions: '@actions',
   /** Users and logins. The core has the name, because a grant of all keys leaves these out. */
   accounts: accountsPrefix,
+  /** The checkpoints and reverse indexes of derived lists (`app/derive/README.md`). */
+  derived: '@derived.1.',
   /** For each user, the devices that have a ticket. */
   devices: '@devices:',
   /** The history of each collection (`history-names.ts`). */

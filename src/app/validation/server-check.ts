@@ -70,7 +70,11 @@ function verdictOf(
   const end = toMapKey(list).search(/[:/]|$/)
   const name = textOf(list.subarray(0, end)) ?? ''
   // A grant of the app's own may cover everything.
-  if (isHistory(name) || name.startsWith(reservedKeys.jobs))
+  if (
+    isHistory(name) ||
+    name.startsWith(reservedKeys.jobs) ||
+    name.startsWith(reservedKeys.derived)
+  )
     return rejected('Only the server writes here.')
   const collection = model.collections.get(name)
   if (collection === undefined)

@@ -4,6 +4,7 @@ import { long, sample } from '../../../setup/sample.ts'
 import { runDay } from './day.ts'
 import {
   firstSeedWithBox,
+  firstSeedWithDerived,
   firstSeedWithHooks,
   firstSeedWithRestores,
   firstSeedWithRules,
@@ -56,6 +57,12 @@ test.each([firstSeedWithHooks, firstSeedWithHooks + 1])(
     expect(counts['hooks checked: the line of an edit']).toBeGreaterThan(0)
   }
 )
+
+test('derived lists end with the rows of the latest code, through rolling deploys', async () => {
+  const { problems, counts } = await runDay(firstSeedWithDerived)
+  expect(problems).toEqual([])
+  expect(counts['derived lists: all rows are right']).toBe(1)
+})
 
 test('a box serves its site without the uplink, and a removed member only until it is back', async () => {
   const { problems, counts } = await runDay(firstSeedWithBox)

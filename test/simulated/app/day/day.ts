@@ -3,7 +3,8 @@ import { Device, type World } from './device.ts'
 import { endDay } from './ending.ts'
 import { faults, type Fault } from './faults.ts'
 import { AfterWrites } from './hooks/after-writes.ts'
-import { hookFaults } from './hooks/events.ts'
+import { DerivedLists } from './hooks/derived-lists.ts'
+import { derivedFaults, hookFaults } from './hooks/events.ts'
 import { Ledger, tokensIn } from './ledger.ts'
 import { openOffice, orderFaults } from './orders/events.ts'
 import { Referee } from './orders/referee.ts'
@@ -72,7 +73,7 @@ async function play(world: World): Promise<void> {
       if (scene.hasRules) referee.sent(from, to, message)
     }
   }
-  if (scene.hasHooks) world.afterWrites = new AfterWrites(scene, ledger, servers)
+  addBackgroundWork(world)
   await servers.start(scene.hasHooks ? 3 : scene.pick(scene.hasRules ? [1, 3] : [1, 1, 1, 3]))
   if (scene.hasRules) await openOffice(world)
   else if (scene.hasTeams) await foundOffice(world)
@@ -100,6 +101,13 @@ async function play(world: World): Promise<void> {
   await endDay(world)
   world.referee.dayEnds()
   await world.afterWrites?.dayEnds()
+  await world.derivedLists?.dayEnds()
+}
+
+function addBackgroundWork(world: World): void {
+  const { scene, ledger, servers } = world
+  if (scene.hasHooks) world.afterWrites = new AfterWrites(scene, ledger, servers)
+  if (scene.hasDerived) world.derivedLists = new DerivedLists(scene, servers)
 }
 
 function restoreOften(world: World, step: number, later: (act: () => void) => void): void {
@@ -133,6 +141,8 @@ function faultsOfDay(scene: Scene): readonly (readonly [string, Fault])[] {
   else if (scene.hasTeams) kinds.push(...Object.entries(teamFaults).filter(() => scene.oneIn(2)))
   if (scene.hasStream) kinds.push(...Object.entries(streamFaults).filter(() => scene.oneIn(2)))
   if (scene.hasHooks) kinds.push(...Object.entries(hookFaults), ...Object.entries(hookFaults))
+  if (scene.hasDerived)
+    kinds.push(...Object.entries(derivedFaults), ...Object.entries(derivedFaults))
   return kinds
 }
 

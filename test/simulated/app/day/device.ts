@@ -13,6 +13,7 @@ import type { Absence } from './absence.ts'
 import type { FileRows } from './file-device.ts'
 import type { Account, Ledger } from './ledger.ts'
 import type { AfterWrites } from './hooks/after-writes.ts'
+import type { DerivedLists } from './hooks/derived-lists.ts'
 import type { Referee } from './orders/referee.ts'
 import { Page } from './page.ts'
 import type { Scene } from './scene.ts'
@@ -37,6 +38,7 @@ export interface World {
   readonly links: InvitationLink[]
   changedPage?: ChangedPage
   afterWrites?: AfterWrites
+  derivedLists?: DerivedLists
 }
 
 /** A silent link is not closed, and carries nothing. */

@@ -30,6 +30,7 @@ export const dayChecks = {
   'NO-LINE': 'each change that a server has taken has a line with its user',
   'NO-CALL': 'the hook is called for each such change',
   'CALL-OVERTAKEN': 'the changes of one entry reach the hook in order',
+  'WRONG-ROW': 'at rest, the derived lists are what the latest code gives for their sources',
   'TOLD-TOO-SOON': 'a lost machine takes back no number, no mail and no answer',
   'FALSE-OK': 'a backup that says "ok" can be restored',
   'NOT-FENCED': 'a replaced machine writes no further piece',
@@ -46,6 +47,8 @@ export const firstSeedWithRestores = 15_000_001
 export const firstSeedWithStream = 20_000_001
 /** From here on, the orders have a history and a hook. Even days have a stream, odd ones three servers. */
 export const firstSeedWithHooks = 30_000_001
+/** From here up to the days with a box, such a day also has derived lists and rolling deploys. */
+export const firstSeedWithDerived = 35_000_001
 /** From here on, one of the three machines of such a day is a box, which loses its uplink. */
 export const firstSeedWithBox = 40_000_001
 
@@ -65,6 +68,7 @@ export class Scene {
   /** False if no page follows the entries of teams, so that no screen notices a lost write. */
   readonly showsEntries: boolean
   readonly hasHooks: boolean
+  readonly hasDerived: boolean
   readonly hasSmallBacklog: boolean
   readonly hasBox: boolean
   /** True if the outage outlasts the box's `islandMs`. */
@@ -87,6 +91,7 @@ export class Scene {
     this.hasHooks = seed >= firstSeedWithHooks
     this.hasSmallBacklog = seed % 5 === 0
     this.hasBox = seed >= firstSeedWithBox
+    this.hasDerived = seed >= firstSeedWithDerived && !this.hasBox
     this.hasShortLease = seed % 4 === 0
     this.islandMs = this.hasShortLease ? 55_000 : 3_600_000
     this.hasStream = this.hasHooks ? seed % 2 === 0 && !this.hasBox : seed >= firstSeedWithStream

@@ -14,6 +14,7 @@ import { actionsIn, anyJson, type StoredAnswer } from '../../../../src/app/actio
 import type { Actions } from '../../../../src/app/actions/types.ts'
 import { agreeIn } from '../../../../src/app/agree/agree.ts'
 import { Deriver } from '../../../../src/app/derive/deriver.ts'
+import { viewOf } from '../../../../src/app/derive/view.ts'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { tombstoneGraceMsDefault } from '../../../../src/dynamo/core/limits.ts'
@@ -342,7 +343,7 @@ class RulesRun {
       intoGroups: users,
       rows: rowsOf
     }
-    void new Deriver(surroundings, peer, options, () => undefined)
+    void new Deriver(surroundings, peer, viewOf({ ...options, version: 1 }), () => undefined)
   }
 
   /** Faults at random times seldom hit the few milliseconds between two steps. */

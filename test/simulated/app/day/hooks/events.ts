@@ -24,3 +24,22 @@ export const hookFaults = {
     return true
   }
 } satisfies Record<string, Fault>
+
+/** The further faults of a day with derived lists. */
+export const derivedFaults = {
+  'row damaged'({ scene, servers, derivedLists }) {
+    const peer = servers.backEnd?.peer
+    if (derivedLists === undefined || peer === undefined) return false
+    scene.watch(derivedLists.damageRow(peer))
+    return true
+  },
+
+  /** Both back ends run long enough to save checkpoints, and to overwrite each other's rows. */
+  'rolling deploy'({ scene, servers }) {
+    if (servers.isChanging) return false
+    const how = scene.pick(['stop', 'kill'] as const)
+    scene.note('', `a rolling deploy, which ends the old back end by a ${how}`)
+    scene.watch(servers.deploy(scene.pick([3000, 8000]), how))
+    return true
+  }
+} satisfies Record<string, Fault>

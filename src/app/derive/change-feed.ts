@@ -1,0 +1,116 @@
+/** Consumes the change feed of one list, at least once: the cursor moves after a page is handled. */
+import type { CollectionChanges } from '../../store/api/changes.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import { pause } from '../../store/support/pause.ts'
+import { hasCode, type Lifetime } from './lifetime.ts'
+
+export interface Consumer<Value> {
+  handle(page: CollectionChanges<Value>): Promise<void> | void
+  /**
+   * With this, a feed that has no usable cursor skips to the present, so that new changes do not
+   * wait behind the whole list. The consumer must then scan the list.
+   */
+  skipped?(reason: 'new' | 'reset'): void
+}
+
+const reopenMs = 5000
+
+export class ChangeFeed<Value> {
+  /** Every change after it will be handled. */
+  cursor: string | undefined
+  /** True if all that this peer has heard of is handled. */
+  isCurrent = false
+  /** Why the feed could not be read, until it has been read again. */
+  failure: { readonly error: unknown } | undefined
+  readonly #lifetime: Lifetime
+  readonly #list: Pick<Collection<Value>, 'changes'>
+  readonly #consumer: Consumer<Value>
+  #reading = new AbortController()
+  #mustSkip: boolean
+  #isClosed = false
+
+  constructor(
+    lifetime: Lifetime,
+    list: Pick<Collection<Value>, 'changes'>,
+    cursor: string | undefined,
+    consumer: Consumer<Value>
+  ) {
+    this.#lifetime = lifetime
+    this.#list = list
+    this.#consumer = consumer
+    this.cursor = cursor
+    this.#mustSkip = cursor === undefined && consumer.skipped !== undefined
+    lifetime.spawn(() => this.#follow())
+  }
+
+  /** Asks an owner again. When the feed is next current, it has handled all earlier writes. */
+  refresh(): void {
+    if (this.#isClosed) return
+    this.isCurrent = false
+    this.#reading.abort()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#reading.abort()
+    this.failure = undefined
+    this.isCurrent = true
+    this.#lifetime.notify()
+  }
+
+  /** Resolves when no later write of the list can go unnoticed. */
+  async opened(): Promise<void> {
+    await this.#lifetime.until(
+      () => this.cursor !== undefined || this.#isClosed || this.failure !== undefined
+    )
+    if (this.cursor === undefined && this.failure !== undefined) throw this.failure.error
+  }
+
+  async #follow(): Promise<void> {
+    const lifetime = this.#lifetime
+    while (!this.#isClosed && !lifetime.signal.aborted) {
+      const { signal } = (this.#reading = new AbortController())
+      try {
+        await this.#read(signal)
+      } catch (error) {
+        if (signal.aborted) continue
+        lifetime.report(error)
+        // No list can have such a name, so it is empty for good.
+        if (hasCode(error, /^ERR_KEY_/)) return this.close()
+        this.failure = { error }
+      }
+      if (signal.aborted) continue
+      this.isCurrent = false
+      lifetime.notify()
+      await pause(lifetime.surroundings, reopenMs, signal)
+    }
+  }
+
+  async #read(signal: AbortSignal): Promise<void> {
+    const isInterrupted = (): boolean => signal.aborted
+    const cursor = this.#mustSkip ? 'now' : this.cursor
+    for await (const page of this.#list.changes({ cursor, signal })) {
+      if (isInterrupted()) return
+      if (page.reset && !this.#mustSkip && this.#consumer.skipped !== undefined) {
+        this.#mustSkip = true
+        return this.refresh()
+      }
+      this.failure = undefined
+      this.isCurrent = false
+      await this.#consumer.handle(page)
+      if (this.#isClosed) return
+      this.#advance(page)
+      this.isCurrent = page.isCurrent && !isInterrupted()
+      this.#lifetime.notify()
+    }
+  }
+
+  /** The cursor and the scan that makes up for a skip reach the checkpoint together. */
+  #advance({ cursor, isCurrent }: CollectionChanges<Value>): void {
+    if (this.#mustSkip && !isCurrent) return
+    const reason = this.cursor === undefined ? 'new' : 'reset'
+    this.cursor = cursor
+    if (this.#mustSkip) this.#consumer.skipped?.(reason)
+    this.#mustSkip = false
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The stored position of a derivation. It states that every wrong row is behind one of its cursors,
+ * or in one of its scans. Any later write shows in a feed, so that stays true whoever writes. Hence
+ * any back end may replace the checkpoint without a lease, and an old one only costs more work.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import type { CodecCollection } from '../../store/api/collections.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { reservedKeys } from '../keys/reserved-keys.ts'
+import { hashOf } from '../model/ids.ts'
+import { hasCode, type Lifetime } from './lifetime.ts'
+import type { ScanState } from './scans.ts'
+
+export interface ListPosition {
+  readonly kind: 'source' | 'target'
+  readonly cursor: string | undefined
+  /** The digest of the entry that names the group of a source. */
+  readonly entry?: string | undefined
+  readonly scan: ScanState | undefined
+}
+
+export interface Checkpoint {
+  readonly layout: string
+  readonly code: string
+  /** When the last scrub of all lists has begun. */
+  readonly scrubbedAtMs: number
+  /** The hash buckets of the groups whose rows were left out. */
+  readonly omitted: readonly string[]
+  /** By the hash of each list's name, because that name may be a user's. */
+  readonly lists: Readonly<Record<string, ListPosition>>
+}
+
+interface Chunk {
+  /** Random for each save. Chunks of different saves make no checkpoint. */
+  readonly save: string
+  readonly count: number
+  readonly text: string
+}
+
+/** Holds the positions of about 1,000 lists. */
+const chunkLength = 256 * 1024
+
+export class CheckpointStore {
+  readonly #lifetime: Lifetime
+  readonly #chunks: CodecCollection<Chunk>
+  #storedText = ''
+  /** A back end whose ticket covers only the app's lists rebuilds at each start. */
+  #isForbidden = false
+
+  constructor(lifetime: Lifetime, into: string) {
+    this.#lifetime = lifetime
+    this.#chunks = lifetime.peer
+      .collection(`${reservedKeys.derived}checkpoint`, {
+        codec: json<Chunk>(),
+        merge: 'last-write-wins'
+      })
+      .in(hashOf(into))
+  }
+
+  /** Saving writes a kilobyte a second at most, however many lists there are. */
+  get intervalMs(): number {
+    return Math.max(5000, this.#storedText.length)
+  }
+
+  async load(): Promise<Checkpoint | undefined> {
+    const { entries = [] } = (await this.#unlessForbidden(() => this.#chunks.entries())) ?? {}
+    const first = entries[0]?.value
+    const chunks = entries.filter(({ value }) => value.save === first?.save)
+    if (chunks.length !== first?.count) return undefined
+    this.#storedText = chunks.map(({ value }) => value.text).join('')
+    try {
+      return JSON.parse(this.#storedText) as Checkpoint
+    } catch {
+      return undefined
+    }
+  }
+
+  async save(checkpoint: Checkpoint): Promise<void> {
+    const whole = JSON.stringify(checkpoint)
+    if (whole === this.#storedText) return
+    const { peer, surroundings } = this.#lifetime
+    const save = toHex(surroundings.randomBytes(8))
+    const count = Math.ceil(whole.length / chunkLength)
+    for (let at = 0; at < count; at++) {
+      const text = whole.slice(at * chunkLength, (at + 1) * chunkLength)
+      const key = [this.#chunks.list, String(at).padStart(4, '0')] as const
+      // Unlike the update of a collection, this one also replaces a damaged chunk.
+      const chunk = JSON.stringify({ save, count, text } satisfies Chunk)
+      await this.#unlessForbidden(() => peer.update(key, () => chunk))
+    }
+    this.#storedText = whole
+  }
+
+  async #unlessForbidden<Result>(request: () => Promise<Result>): Promise<Result | undefined> {
+    try {
+      return this.#isForbidden ? undefined : await request()
+    } catch (error) {
+      if (!hasCode(error, /^ERR_FORBIDDEN/)) throw error
+      this.#isForbidden = true
+      return undefined
+    }
+  }
+}

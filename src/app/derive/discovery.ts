@@ -1,0 +1,74 @@
+/** Finds the lists that no entry names: those of users, and subgroups. No feed tells of a new list. */
+import { backoffMs } from '../../dynamo/core/backoff.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Dependencies } from './reconciler.ts'
+import { sourceList, type SourcePath, type View } from './view.ts'
+
+const pollMs = { firstMs: 2000, longestMs: 600_000 }
+/** Polling for subgroups takes a fiftieth of the time at most. */
+const restFactor = 49
+
+export class Discovery {
+  readonly #dependencies: Dependencies
+  #hasWarned = false
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
+  }
+
+  async findAll(): Promise<void> {
+    await this.#findTargets()
+    await this.#findSubgroups()
+  }
+
+  poll(): void {
+    const { view } = this.#dependencies
+    // Another back end may write the first row of a user and crash, most likely during a deploy.
+    if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
+    if (view.listSubgroups !== undefined)
+      this.#poll(() => this.#findSubgroups(), view.followsSubgroups ? 'steady' : 'ever slower')
+  }
+
+  #poll(find: () => Promise<void>, pace: 'steady' | 'ever slower'): void {
+    const { lifetime } = this.#dependencies
+    lifetime.spawn(async () => {
+      for (let round = 1, restMs = 0; ; round++) {
+        await lifetime.sleep(Math.max(restMs, backoffMs(pace === 'steady' ? 1 : round, pollMs)))
+        const beganMs = lifetime.surroundings.monotonicMs()
+        await lifetime.retrying(find)
+        restMs = Math.min((lifetime.surroundings.monotonicMs() - beganMs) * restFactor, 60_000)
+      }
+    })
+  }
+
+  async #findTargets(): Promise<void> {
+    const { lifetime, view, lists } = this.#dependencies
+    for await (const group of view.listTargets?.(lifetime.signal) ?? []) lists.target(group)
+  }
+
+  async #findSubgroups(): Promise<void> {
+    const { lifetime, view, lists } = this.#dependencies
+    if (this.#hasWarned) return
+    await lists.groupsKnown()
+    for await (const path of view.listSubgroups?.(lifetime.signal) ?? [])
+      if (view.followsSubgroups === true) lists.source(path)
+      else return this.#warn(path)
+  }
+
+  #warn(path: SourcePath): void {
+    const { lifetime, view } = this.#dependencies
+    if (!this.#hasWarned) lifetime.report(leftOut(view, path))
+    this.#hasWarned = true
+  }
+}
+
+function leftOut(view: View, path: SourcePath): StoreError {
+  const { list } = sourceList(view, path)
+  return new StoreError(
+    'ERR_OPTIONS',
+    `The derived list ${view.into.list} leaves out the subgroups of ${view.from.list}, such as ` +
+      `${JSON.stringify(list)}. Set derived.${view.into.list}.subgroups to true to give their ` +
+      'entries rows, or to false if they should have none.',
+    { details: { list } }
+  )
+}

@@ -1,0 +1,240 @@
+/**
+ * The source lists and target lists of a view. Each has a change feed. Whenever the feeds cannot tell
+ * which rows are wrong, this file decides which lists are scanned.
+ */
+import type { CollectionChanges } from '../../store/api/changes.ts'
+import { hashOf } from '../model/ids.ts'
+import { ChangeFeed } from './change-feed.ts'
+import type { Checkpoint, ListPosition } from './checkpoint.ts'
+import { digestOf } from './digest.ts'
+import type { Lifetime } from './lifetime.ts'
+import { NamedGroups } from './named-groups.ts'
+import { Scans, type ScanKind, type ScannedPage } from './scans.ts'
+import type { Lists } from './types.ts'
+import { ownList, prefixOf, sourceList, targetList, type SourcePath, type View } from './view.ts'
+
+interface Followed {
+  readonly list: Lists<unknown>
+  readonly feed: ChangeFeed<unknown>
+  /** Its name in the checkpoint. */
+  readonly key: string
+}
+
+export interface Source extends Followed {
+  readonly kind: 'source'
+  readonly path: SourcePath
+  readonly prefix: string
+  /** The entry that names its group. If there is none any more, a last scan deletes its rows. */
+  naming: { readonly entry: unknown; readonly digest: string } | undefined
+}
+
+export interface Target extends Followed {
+  readonly kind: 'target'
+  readonly group: string
+}
+
+export type FollowedList = Source | Target
+
+interface Handlers {
+  changed(list: FollowedList, page: CollectionChanges<unknown>): Promise<void>
+  scanPage(list: FollowedList, from: Uint8Array | undefined): Promise<ScannedPage>
+}
+
+/** There are 1,296 buckets. Two groups in one bucket only cost a needless scan. */
+const bucketOf = (group: string): string => hashOf(group).slice(-2)
+
+export class FollowedLists {
+  readonly scans: Scans<FollowedList>
+  readonly targets: Map<string, Target> = new Map()
+  /** Rises whenever rows may have become wrong without a change in a feed. */
+  epoch = 0
+  readonly #lifetime: Lifetime
+  readonly #view: View
+  readonly #handlers: Handlers
+  /** By group, and then by prefix. */
+  readonly #sources = new Map<string, Map<string, Source>>()
+  #fromGroups: NamedGroups | undefined
+  #intoGroups: NamedGroups | undefined
+  /** The positions of the checkpoint whose lists are not open yet. */
+  #unclaimed = new Map<string, ListPosition>()
+  #omitted = new Set<string>()
+
+  constructor(lifetime: Lifetime, view: View, handlers: Handlers) {
+    this.#lifetime = lifetime
+    this.#view = view
+    this.#handlers = handlers
+    this.scans = new Scans(lifetime, {
+      scanPage: (list, from) => handlers.scanPage(list, from),
+      finished: list => this.#dropIfUnnamed(list)
+    })
+    lifetime.signal.addEventListener('abort', () => {
+      for (const feed of this.feeds) feed.close()
+    })
+  }
+
+  get all(): readonly FollowedList[] {
+    const sources = [...this.#sources.values()].flatMap(ofGroup => [...ofGroup.values()])
+    return [...sources, ...this.targets.values()]
+  }
+
+  get feeds(): readonly ChangeFeed<unknown>[] {
+    return [this.#fromGroups, this.#intoGroups, ...this.all].flatMap(each => each?.feed ?? [])
+  }
+
+  open(checkpoint: Checkpoint | undefined): void {
+    const { fromGroups = [ownList], intoGroups = [ownList], listTargets } = this.#view
+    const lifetime = this.#lifetime
+    this.#unclaimed = new Map(Object.entries(checkpoint?.lists ?? {}))
+    this.#omitted = new Set(checkpoint?.omitted)
+    this.#fromGroups = new NamedGroups(lifetime, fromGroups, group => this.#sourceNamed(group))
+    for (const group of this.#fromGroups.entries.keys()) this.#sourceNamed(group)
+    if (listTargets !== undefined) return
+    this.#intoGroups = new NamedGroups(lifetime, intoGroups, group => this.#targetNamed(group))
+    for (const group of this.#intoGroups.entries.keys()) this.#targetNamed(group)
+  }
+
+  /** No row is judged before this, or a team that is not loaded yet would lose its rows. */
+  groupsKnown(): Promise<void> {
+    return this.#lifetime.until(
+      () => this.#fromGroups?.isCurrent === true && this.#intoGroups?.isCurrent !== false
+    )
+  }
+
+  /** Call it once all lists are open. The others of the checkpoint have vanished since then. */
+  scanForVanished(): void {
+    const kinds = new Set([...this.#unclaimed.values()].map(({ kind }) => kind))
+    this.#unclaimed.clear()
+    if (kinds.has('source')) this.scanAll('target', 'rebuild')
+    if (kinds.has('target')) this.scanAll('source', 'scrub')
+  }
+
+  scanAll(side: FollowedList['kind'] | 'both', kind: ScanKind): void {
+    for (const list of this.all) if (side === 'both' || list.kind === side) this.scan(list, kind)
+  }
+
+  scan(list: FollowedList, kind: ScanKind): void {
+    if (list.kind === 'source') this.epoch += 1
+    // A feed without a cursor asks for its scan when it has one.
+    if (list.feed.cursor !== undefined) this.scans.request(list, kind)
+  }
+
+  /** The followed source list, if its group is named. A new subgroup is followed from now on. */
+  source(path: SourcePath): Source | undefined {
+    const ofGroup = this.#sources.get(path[0])
+    const naming = ofGroup?.get(prefixOf(this.#view, [path[0]]))?.naming
+    if (naming === undefined) return undefined
+    return ofGroup?.get(prefixOf(this.#view, path)) ?? this.#openSource(path, naming)
+  }
+
+  /** The followed target list, if this view writes that group. */
+  target(group: string): Target | undefined {
+    const known = this.targets.get(group)
+    return known ?? (this.#view.listTargets === undefined ? undefined : this.#openTarget(group))
+  }
+
+  /** A row was left out. If its group is named later, the sources are scanned. */
+  omit(group: string): void {
+    this.#omitted.add(bucketOf(group))
+  }
+
+  positions(): Pick<Checkpoint, 'lists' | 'omitted'> {
+    // The digest of an encrypted entry would let a server test guesses of it.
+    const isEncrypted = 'isEncrypted' in (this.#view.fromGroups ?? {})
+    const lists: Record<string, ListPosition> = {}
+    for (const list of this.all)
+      lists[list.key] = {
+        kind: list.kind,
+        cursor: list.feed.cursor,
+        entry: list.kind === 'source' && !isEncrypted ? list.naming?.digest : undefined,
+        scan: this.scans.stateOf(list)
+      }
+    return { lists, omitted: [...this.#omitted] }
+  }
+
+  #sourceNamed(group: string): void {
+    const entries = this.#fromGroups?.entries
+    const entry = entries?.get(group)
+    const naming = entries?.has(group) === true ? { entry, digest: digestOf(entry) } : undefined
+    for (const source of [...(this.#sources.get(group)?.values() ?? [])]) {
+      if (source.naming?.digest === naming?.digest) continue
+      // A group that is back before its last scan has ended needs a new feed.
+      if (source.naming === undefined) this.#openSource(source.path, naming)
+      else {
+        source.naming = naming
+        this.epoch += 1
+        this.scans.request(source, 'rebuild')
+        if (naming === undefined) source.feed.close()
+      }
+    }
+    if (naming !== undefined && this.source([group]) === undefined)
+      this.#openSource([group], naming)
+  }
+
+  #targetNamed(group: string): void {
+    const known = this.targets.get(group)
+    if (this.#intoGroups?.entries.has(group) === true) {
+      if (known === undefined) this.#openTarget(group)
+    } else if (known !== undefined) {
+      known.feed.close()
+      this.targets.delete(group)
+      this.omit(group)
+    }
+  }
+
+  #openSource(path: SourcePath, naming: Source['naming']): Source {
+    const prefix = prefixOf(this.#view, path)
+    const { saved, ...followed } = this.#follow(sourceList(this.#view, path), () => source)
+    const source: Source = { ...followed, kind: 'source', path, prefix, naming }
+    const ofGroup = this.#sources.get(path[0]) ?? new Map<string, Source>()
+    this.#sources.set(path[0], ofGroup.set(prefix, source))
+    if (saved?.scan !== undefined) this.scans.resume(source, saved.scan)
+    if (saved?.entry !== naming?.digest) this.scan(source, 'rebuild')
+    return source
+  }
+
+  #openTarget(group: string): Target {
+    const { saved, ...followed } = this.#follow(targetList(this.#view, group), () => target)
+    const target: Target = { ...followed, kind: 'target', group }
+    this.targets.set(group, target)
+    if (saved?.scan !== undefined) this.scans.resume(target, saved.scan)
+    return target
+  }
+
+  #follow(
+    list: Lists<unknown>,
+    self: () => FollowedList
+  ): Followed & { readonly saved: ListPosition | undefined } {
+    const key = hashOf(list.list)
+    const saved = this.#unclaimed.get(key)
+    this.#unclaimed.delete(key)
+    const feed = new ChangeFeed(this.#lifetime, list, saved?.cursor, {
+      handle: page => this.#handlers.changed(self(), page),
+      skipped: reason => this.#skipped(self(), reason)
+    })
+    return { list, feed, key, saved }
+  }
+
+  /** The scan of a list finds what it has. What it has lost shows only from the other side. */
+  #skipped(list: FollowedList, reason: 'new' | 'reset'): void {
+    this.scan(list, 'rebuild')
+    if (list.kind === 'source') {
+      if (reason === 'reset') this.scanAll('target', 'scrub')
+      return
+    }
+    if (reason === 'new' && !this.#omitted.has(bucketOf(list.group))) return
+    const { keepsGroup = false } = this.#view
+    for (const source of this.all)
+      if (source.kind === 'source' && (!keepsGroup || source.path[0] === list.group))
+        this.scan(source, 'rebuild')
+    // These lists are not open yet. Without the digest, each is scanned when it opens.
+    for (const [key, saved] of this.#unclaimed)
+      this.#unclaimed.set(key, { ...saved, entry: undefined })
+  }
+
+  #dropIfUnnamed(list: FollowedList): void {
+    if (list.kind === 'target' || list.naming !== undefined) return
+    const ofGroup = this.#sources.get(list.path[0])
+    if (ofGroup?.get(list.prefix) === list) ofGroup.delete(list.prefix)
+    if (ofGroup?.size === 0) this.#sources.delete(list.path[0])
+  }
+}

@@ -1,0 +1,91 @@
+/** What the tasks of one derivation share: its end, its error reports, and a condition variable. */
+import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { Surroundings } from '../../store/support/surroundings.ts'
+import { endingWith } from '../runtime/stopping.ts'
+
+const backoff: Backoff = { firstMs: 1000, longestMs: 60_000 }
+
+export const isOutage = (error: unknown): boolean => isStoreError(error) && error.retryable
+
+export const hasCode = (error: unknown, code: RegExp): boolean =>
+  isStoreError(error) && code.test(error.code)
+
+export class Lifetime {
+  readonly peer: Peer
+  readonly surroundings: Surroundings
+  readonly signal: AbortSignal
+  errors = 0
+  readonly #ending: AbortController
+  readonly #onError: (error: unknown) => unknown
+  readonly #waiters = new Set<() => void>()
+
+  constructor(surroundings: Surroundings, peer: Peer, onError: (error: unknown) => unknown) {
+    this.peer = peer
+    this.surroundings = surroundings
+    this.#onError = onError
+    this.#ending = endingWith(peer)
+    this.signal = this.#ending.signal
+    this.signal.addEventListener('abort', () => this.notify())
+  }
+
+  end(): void {
+    this.#ending.abort()
+  }
+
+  report(error: unknown): void {
+    if (this.signal.aborted) return
+    this.errors += 1
+    // A reporter that throws must not end a feed.
+    void (async () => this.#onError(error))().catch(() => undefined)
+  }
+
+  /** Runs a background task. At the end of the derivation its next wait rejects, which ends it. */
+  spawn(task: () => Promise<unknown>): void {
+    Promise.resolve()
+      .then(task)
+      .catch((error: unknown) => this.report(error))
+  }
+
+  /** Call this after any change of state for which a task may wait. */
+  notify(): void {
+    for (const check of this.#waiters) check()
+  }
+
+  /** Waits for a condition, or until the time is over. Rejects with `ERR_CLOSED` at the end. */
+  async until(holds: () => boolean, timeoutMs?: number): Promise<void> {
+    const isOver = (): boolean => this.signal.aborted || holds()
+    if (!isOver()) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const check = (): void => (isOver() ? resolve() : undefined)
+      const cancel =
+        timeoutMs === undefined ? undefined : this.surroundings.schedule(timeoutMs, resolve)
+      this.#waiters.add(check)
+      await promise
+      this.#waiters.delete(check)
+      cancel?.()
+    }
+    if (this.signal.aborted)
+      throw new StoreError('ERR_CLOSED', 'This derivation has ended. Call derive again.')
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return this.until(() => false, delayMs)
+  }
+
+  backoffMs(failures: number): number {
+    return jitteredBackoffMs(this.surroundings, failures, backoff)
+  }
+
+  /** Tries until `work` succeeds. The peer reports an outage itself. */
+  async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
+    for (let failures = 1; ; failures++)
+      try {
+        return await work()
+      } catch (error) {
+        if (!isOutage(error)) this.report(error)
+        await this.sleep(this.backoffMs(failures))
+      }
+  }
+}

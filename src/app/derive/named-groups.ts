@@ -1,0 +1,49 @@
+/** The groups that `fromGroups` or `intoGroups` names. Their naming entries stay in memory. */
+import type { CollectionChanges } from '../../store/api/changes.ts'
+import { ChangeFeed } from './change-feed.ts'
+import type { Lifetime } from './lifetime.ts'
+import { Unreadable } from './reads.ts'
+import type { Groups } from './types.ts'
+
+export class NamedGroups {
+  /** By group. The names of an array have no entry. */
+  readonly entries: Map<string, unknown> = new Map()
+  readonly feed: ChangeFeed<unknown> | undefined
+  readonly #lifetime: Lifetime
+  readonly #onChange: (group: string) => void
+  readonly #changed = new Set<string>()
+
+  /** `onChange` is called for each group that has come, has gone, or may have another entry. */
+  constructor(lifetime: Lifetime, groups: Groups, onChange: (group: string) => void) {
+    this.#lifetime = lifetime
+    this.#onChange = onChange
+    if ('changes' in groups)
+      this.feed = new ChangeFeed(lifetime, groups, undefined, { handle: page => this.#apply(page) })
+    else for (const group of groups) this.entries.set(group, undefined)
+  }
+
+  /** While it is false, a group that is missing here may well exist. */
+  get isCurrent(): boolean {
+    return this.feed?.isCurrent ?? true
+  }
+
+  #apply({ reset, changes, unreadable, isCurrent }: CollectionChanges<unknown>): void {
+    if (reset) {
+      for (const group of this.entries.keys()) this.#changed.add(group)
+      this.entries.clear()
+    }
+    for (const { id, value } of changes) {
+      this.#changed.add(id)
+      if (value === undefined) this.entries.delete(id)
+      else this.entries.set(id, value)
+    }
+    for (const { id, error } of unreadable) {
+      this.#changed.add(id)
+      this.entries.set(id, new Unreadable(error))
+      this.#lifetime.report(error)
+    }
+    if (!isCurrent) return
+    for (const group of this.#changed) this.#onChange(group)
+    this.#changed.clear()
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Checks one page of a scan. The rows of a page of sources have adjacent ids in each target and in
+ * the index. So a few range reads find the differences, and only those are reconciled.
+ */
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { forEachConcurrently } from '../../store/support/semaphore.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { isSameValue } from '../runtime/same-value.ts'
+import type { FollowedList, Source, Target } from './followed-lists.ts'
+import { Unreadable, type Range } from './reads.ts'
+import type { Dependencies, Reconciler } from './reconciler.ts'
+import { fitsIndex } from './reverse-index.ts'
+import type { ScannedPage } from './scans.ts'
+
+/** A page ends early at so many rows, since one source may have a row for each of 1,000 members. */
+const rowsMax = 5000
+const repairsAtOnce = 32
+/** No UTF-8 text has this byte. */
+const afterAllIds = Uint8Array.of(0xff)
+
+export class PageCheck {
+  readonly #dependencies: Dependencies
+  readonly #reconciler: Reconciler
+  /** By row id, and then by group. An id leaves when it has been reconciled. */
+  readonly #wanted = new Map<string, ReadonlyMap<string, unknown>>()
+  /** The ids of this page that have been reconciled. */
+  readonly #reconciled = new Set<string>()
+  #hasRepaired = false
+
+  constructor(dependencies: Dependencies, reconciler: Reconciler) {
+    this.#dependencies = dependencies
+    this.#reconciler = reconciler
+  }
+
+  async run(list: FollowedList, from: Uint8Array | undefined): Promise<ScannedPage> {
+    const { reads, retries, lists } = this.#dependencies
+    const { degradedCount } = reads
+    const next = await (list.kind === 'source'
+      ? this.#checkSources(list, from)
+      : this.#checkTarget(list, from))
+    if (reads.degradedCount > degradedCount)
+      retries.add(`scan ${list.key}`, 'unconfirmed', () => lists.scan(list, 'scrub'))
+    return { next, hasRepaired: this.#hasRepaired }
+  }
+
+  async #checkTarget(target: Target, from: Range['from']): Promise<Range['to']> {
+    const { reads, lists, gauges } = this.#dependencies
+    if (lists.targets.get(target.group) !== target) return undefined
+    const { values, next } = await reads.page(target.list, { from })
+    for (const id of values.keys()) gauges.rows.set(target.key + id, 1)
+    await this.#reconcile([...values.keys()], target)
+    return next
+  }
+
+  async #checkSources(source: Source, from: Range['from']): Promise<Range['to']> {
+    const { lists, index } = this.#dependencies
+    await lists.groupsKnown()
+    const next = source.naming && (await this.#computeRows(source, from))
+    const prefix = utf8(source.prefix)
+    const range = {
+      from: concatBytes(prefix, from ?? Uint8Array.of(0)),
+      to: concatBytes(prefix, next ?? afterAllIds)
+    }
+    if (index.groupsWithoutIndex(source.path) === undefined) await this.#compareIndex(range)
+    const groups = new Set(index.groupsWithoutIndex(source.path))
+    for (const rows of this.#wanted.values()) for (const group of rows.keys()) groups.add(group)
+    for (const group of groups) {
+      const target = lists.target(group)
+      if (target !== undefined) await this.#compareRows(target, range)
+    }
+    return next
+  }
+
+  async #computeRows(source: Source, from: Range['from']): Promise<Range['to']> {
+    const { values, next } = await this.#dependencies.reads.page(source.list, { from })
+    let count = 0
+    for (const [id, value] of values) {
+      if (count >= rowsMax && !(value instanceof Unreadable)) return utf8(id)
+      const rows = this.#reconciler.wantedRows(source, id, value)
+      this.#wanted.set(source.prefix + id, rows)
+      count += rows.size
+    }
+    return next
+  }
+
+  async #compareIndex(range: Range): Promise<void> {
+    const expected = new Map<string, unknown>()
+    for (const [id, rows] of this.#wanted)
+      if (rows.size > 0 || !fitsIndex(id)) expected.set(id, [...rows.keys()].sort())
+    for await (const page of this.#dependencies.index.pages(range))
+      await this.#reconcile(takeDiffering(expected, page))
+    await this.#reconcile([...expected.keys()])
+  }
+
+  async #compareRows(target: Target, range: Range): Promise<void> {
+    const { reads, gauges } = this.#dependencies
+    const expected = new Map<string, unknown>()
+    for (const [id, rows] of this.#wanted)
+      if (rows.has(target.group)) expected.set(id, rows.get(target.group))
+    // A list that cannot be read must not hold up the others. Its rows go to the retries.
+    if (target.feed.failure === undefined) {
+      await target.feed.opened()
+      for await (const page of reads.pages(target.list, range)) {
+        for (const id of page.keys()) gauges.rows.set(target.key + id, 1)
+        await this.#reconcile(takeDiffering(expected, page), target)
+      }
+    }
+    await this.#reconcile([...expected.keys()])
+  }
+
+  #reconcile(ids: readonly string[], suspect?: Target): Promise<void> {
+    return forEachConcurrently(ids, Math.min(ids.length, repairsAtOnce), async id => {
+      if (this.#reconciled.has(id)) return
+      if (this.#wanted.delete(id)) this.#reconciled.add(id)
+      if (await this.#reconciler.reconcile(id, suspect)) this.#hasRepaired = true
+    })
+  }
+}
+
+/** The ids whose stored value is not the expected one. What stays in `expected` is not stored. */
+function takeDiffering(
+  expected: Map<string, unknown>,
+  stored: ReadonlyMap<string, unknown>
+): readonly string[] {
+  const differing: string[] = []
+  for (const [id, value] of stored) {
+    if (!isSameValue(value, expected.get(id))) differing.push(id)
+    expected.delete(id)
+  }
+  return differing
+}

@@ -1,0 +1,161 @@
+/**
+ * Reads that are at least as new as any change feed. A feed follows one owner, so it can announce a
+ * write that a quorum lacks, and it announces that write only once. So these reads ask all owners.
+ * While one is away they are *degraded*: they take a quorum, and their work is repeated later.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
+import type { Collection } from '../../store/api/collections.ts'
+import type { GetOptions, GetResult, Source } from '../../store/api/requests.ts'
+import { hasCode, isOutage, type Lifetime } from './lifetime.ts'
+import type { Lists } from './types.ts'
+
+/** Stands for a value that cannot be decoded. */
+export class Unreadable {
+  readonly error: unknown
+
+  constructor(error: unknown) {
+    this.error = error
+  }
+}
+
+export interface Range {
+  readonly from?: Uint8Array | undefined
+  readonly to?: Uint8Array | undefined
+}
+
+interface Page {
+  /** The readable entries come first, in order. */
+  readonly values: ReadonlyMap<string, unknown>
+  readonly next: Uint8Array | undefined
+}
+
+type Read<Result> = (options: GetOptions) => Promise<Result>
+
+const pageLimits = { limit: 500, bytesMax: 512 * 1024 }
+const allOwnersTimeoutMs = 3000
+const probeMs = 2000
+const decodingErrors = /^ERR_(?:VALUE_|DECRYPTION|OPTIONS)/
+
+export class Reads {
+  isDegraded = false
+  /** Work during which this count has risen may have seen stale values. */
+  degradedCount = 0
+  readonly #lifetime: Lifetime
+  #options: GetOptions | undefined
+
+  constructor(lifetime: Lifetime) {
+    this.#lifetime = lifetime
+  }
+
+  /** The `r` for the read within an update. */
+  get quorum(): number | undefined {
+    if (!this.isDegraded) return this.#allOwners().r
+    this.degradedCount += 1
+    return undefined
+  }
+
+  record(key: string | readonly [string, string]): Promise<GetResult> {
+    return this.#read(options => this.#lifetime.peer.get(key, options))
+  }
+
+  /** Resolves to the value, to `undefined`, or to an `Unreadable`. */
+  async value(list: Lists<unknown>, id: string): Promise<unknown> {
+    try {
+      const { value, error } = await this.#read(options => getEntry(list, id, options))
+      return error === undefined ? value : new Unreadable(error)
+    } catch (error) {
+      if (hasCode(error, decodingErrors)) return new Unreadable(error)
+      if (hasCode(error, /^ERR_KEY_/)) return undefined
+      throw error
+    }
+  }
+
+  async page(list: Lists<unknown>, range: Range): Promise<Page> {
+    try {
+      if (!hasEntries(list)) return await this.#pageOfWrapper(list, range)
+      const { entries, unreadable, next } = await this.#read(options =>
+        list.entries({ ...options, ...pageLimits, ...range })
+      )
+      const values = new Map(entries.map(({ id, value }) => [id, value]))
+      for (const { id, error } of unreadable) values.set(id, new Unreadable(error))
+      return { values, next }
+    } catch (error) {
+      if (hasCode(error, /^ERR_KEY_/)) return { values: new Map(), next: undefined }
+      throw error
+    }
+  }
+
+  async *pages(list: Lists<unknown>, { from, to }: Range): AsyncGenerator<Page['values']> {
+    do {
+      const { values, next } = await this.page(list, { from, to })
+      yield values
+      from = next
+    } while (from !== undefined)
+  }
+
+  async #pageOfWrapper(list: Lists<unknown>, range: Range): Promise<Page> {
+    const { entries, next } = await this.#read(options =>
+      this.#lifetime.peer.range(list.list, { ...options, ...pageLimits, ...range })
+    )
+    const values = new Map<string, unknown>()
+    for (const { itemText: id } of entries)
+      if (id !== undefined) values.set(id, await this.value(list, id))
+    return { values, next }
+  }
+
+  async #read<Result extends { readonly from?: Source }>(read: Read<Result>): Promise<Result> {
+    if (!this.isDegraded)
+      try {
+        return fromOwners(await read(this.#allOwners()))
+      } catch (error) {
+        if (!isOutage(error)) throw error
+        this.#degradeUntil(read)
+      }
+    this.degradedCount += 1
+    return fromOwners(await read({}))
+  }
+
+  /** A circuit breaker: only the probe waits for the missing owner. */
+  #degradeUntil(probe: Read<unknown>): void {
+    if (this.isDegraded) return
+    this.isDegraded = true
+    this.#lifetime.spawn(async () => {
+      while (this.isDegraded) {
+        await this.#lifetime.sleep(probeMs)
+        this.isDegraded = await probe(this.#allOwners()).then(() => false, isOutage)
+      }
+    })
+  }
+
+  #allOwners(): GetOptions {
+    if (this.#options !== undefined) return this.#options
+    const ring = this.#lifetime.peer.ring()
+    // With full replication the feed and the reads both use this member's own replica.
+    return (this.#options = isFullyReplicated(ring)
+      ? {}
+      : { r: ring.replicas, sloppy: false, timeoutMs: allOwnersTimeoutMs })
+  }
+}
+
+/** A cached copy could bring back a row that another back end has taken away. */
+function fromOwners<Result extends { readonly from?: Source }>(result: Result): Result {
+  if (result.from !== 'kept') return result
+  throw new StoreError('ERR_READ_QUORUM', 'No owner answers, so the derived list waits.')
+}
+
+function hasEntries(list: object): list is Pick<Collection<unknown>, 'entries'> {
+  return 'entries' in list
+}
+
+/** A wrapper of 0.3.0 has no `get`, so an update that writes nothing reads the entry. */
+async function getEntry(
+  list: Lists<unknown>,
+  id: string,
+  options: GetOptions
+): Promise<{ readonly value: unknown; readonly error?: unknown; readonly from?: Source }> {
+  if (list.get !== undefined) return await list.get(id, options)
+  let value: unknown
+  await list.update(id, old => void (value = old), options)
+  return { value }
+}

@@ -1,0 +1,163 @@
+/**
+ * Reconciles the rows of one source. It is level-triggered: a feed or a scan only names the id, and
+ * the source and its rows are read anew. Two back ends that passed changes on instead would overtake
+ * each other, and the older row could stay for ever.
+ */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import type { Author } from '../../store/extension/write-author.ts'
+import { KeyedMutex } from '../../store/support/mutex.ts'
+import { forEachConcurrently } from '../../store/support/semaphore.ts'
+import { isSameValue } from '../runtime/same-value.ts'
+import { digestOf } from './digest.ts'
+import type { FollowedLists, Source, Target } from './followed-lists.ts'
+import type { Gauges } from './gauges.ts'
+import { hookDepthOf } from './hook-depth.ts'
+import { isOutage, type Lifetime } from './lifetime.ts'
+import type { Reads } from './reads.ts'
+import type { Retries } from './retries.ts'
+import type { ReverseIndex } from './reverse-index.ts'
+import { recentRowsMax, RowWriter, type Outcome } from './row-writer.ts'
+import { originOf, rowsOf, type View } from './view.ts'
+
+export interface Dependencies {
+  readonly lifetime: Lifetime
+  readonly view: View
+  readonly reads: Reads
+  readonly lists: FollowedLists
+  readonly index: ReverseIndex
+  readonly retries: Retries
+  readonly gauges: Gauges
+}
+
+const groupsAtOnce = 4
+
+const isUnfinished = (outcome: Outcome): outcome is 'failed' | 'refused' =>
+  outcome === 'failed' || outcome === 'refused'
+
+export class Reconciler {
+  readonly writer: RowWriter
+  readonly #dependencies: Dependencies
+  readonly #mutex = new KeyedMutex<string>()
+  /** By row id, the last reconciliation, if it has succeeded. */
+  readonly #done = new RecentMap<string, { run: number; epoch: number }>(recentRowsMax)
+  /** By row id, the digest of a source whose failure has been reported. */
+  readonly #reported = new RecentMap<string, string>(recentRowsMax)
+  #runs = 0
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
+    this.writer = new RowWriter(dependencies.lifetime, dependencies.reads)
+  }
+
+  /**
+   * `suspect` is a list in which the row was seen, and which the index may lack. Resolves to true if
+   * a row was written. What fails goes to the retries, so it rejects only at the derivation's end.
+   */
+  reconcile(rowId: string, suspect?: Target): Promise<boolean> {
+    return this.#mutex.run(rowId, () => this.#attempt(rowId, suspect))
+  }
+
+  /** Most changes of a target are the echo of an own write, which needs no reads. */
+  rowChanged(target: Target, rowId: string, value: unknown): Promise<unknown> {
+    return this.#mutex.run(rowId, async () => {
+      const done = this.#done.get(rowId)
+      const isEcho =
+        done?.epoch === this.#dependencies.lists.epoch &&
+        this.writer.hasWritten(done.run, target, rowId, value)
+      if (!isEcho) await this.#attempt(rowId, target)
+    })
+  }
+
+  /** Resolves when the reconciliations under way have ended. */
+  drained(): Promise<void> {
+    return this.#mutex.settled()
+  }
+
+  /** The rows that a source should have, by the groups that this view writes. */
+  wantedRows({ path, prefix, naming }: Source, id: string, value: unknown): Map<string, unknown> {
+    const { lifetime, view, lists, gauges } = this.#dependencies
+    const rowId = prefix + id
+    const { byGroup, failure } = rowsOf(view, { path, id }, naming && value, naming?.entry)
+    const reported = this.#reported.take(rowId)
+    if (failure !== undefined) {
+      const digest = digestOf(value)
+      if (digest !== reported) lifetime.report(failure.error)
+      this.#reported.set(rowId, digest)
+    }
+    const wanted = new Map<string, unknown>()
+    for (const [group, row] of byGroup)
+      if (lists.target(group) === undefined) lists.omit(group)
+      else wanted.set(group, row)
+    gauges.sources.set(rowId, Number(value !== undefined))
+    gauges.omitted.set(rowId, byGroup.size - wanted.size)
+    return wanted
+  }
+
+  async #attempt(rowId: string, suspect: Target | undefined): Promise<boolean> {
+    const { lifetime, lists, reads, retries } = this.#dependencies
+    await lists.groupsKnown()
+    const { degradedCount } = reads
+    const done = { run: ++this.#runs, epoch: lists.epoch }
+    this.#done.take(rowId)
+    const outcomes = await this.#repairRows(rowId, suspect, done.run).catch((error: unknown) => [
+      this.#outcomeOf(error)
+    ])
+    lifetime.signal.throwIfAborted()
+    const reason =
+      outcomes.find(isUnfinished) ?? (reads.degradedCount > degradedCount && 'unconfirmed')
+    if (reason === false) this.#done.set(rowId, done)
+    else retries.add(`row ${suspect?.key} ${rowId}`, reason, () => this.reconcile(rowId, suspect))
+    return outcomes.some(outcome => outcome === 'created' || outcome === 'repaired')
+  }
+
+  async #repairRows(id: string, suspect: Target | undefined, run: number): Promise<Outcome[]> {
+    const { view, lists, reads, index, gauges } = this.#dependencies
+    const origin = originOf(view, id)
+    const from = origin && lists.source(origin.path)
+    const source = { list: (from?.list ?? view.from).list, id: origin?.id ?? id }
+    const [value, indexed] = await Promise.all([
+      from && reads.value(from.list, source.id),
+      index.get(id, origin?.path)
+    ])
+    if (from === undefined) gauges.sources.set(id, 0)
+    const naming = from?.naming
+    const rows = from ? this.wantedRows(from, source.id, value) : new Map<string, unknown>()
+    // A hook may have written the source, or the row itself.
+    const causes = suspect === undefined ? [source] : [source, { list: suspect.list.list, id }]
+    let authorRead: Promise<Author | undefined> | undefined
+    const author = (): Promise<Author | undefined> => (authorRead ??= this.#authorOf(causes))
+
+    const groups = new Set([...indexed.groups, ...rows.keys()])
+    if (suspect !== undefined) groups.add(suspect.group)
+    const outcomes: Outcome[] = []
+    await forEachConcurrently([...groups], groupsAtOnce, async group => {
+      const target = lists.target(group)
+      // A group that has left `intoGroups` keeps its rows, so it stays in the index.
+      if (target === undefined) return
+      const outcome = await this.writer
+        .repair({ target, id, wanted: rows.get(group), source, run, author })
+        .catch((error: unknown) => this.#outcomeOf(error))
+      outcomes.push(outcome)
+      if (!rows.has(group) && !isUnfinished(outcome)) groups.delete(group)
+    })
+    const remaining = [...groups].sort()
+    if (outcomes.includes('created') || !isSameValue(remaining, indexed.groups))
+      await indexed.replace?.(remaining)
+    // The members have changed meanwhile, and their scan may have passed before these writes.
+    return from?.naming === naming ? outcomes : this.#repairRows(id, suspect, run)
+  }
+
+  async #authorOf(causes: readonly { list: string; id: string }[]): Promise<Author | undefined> {
+    const { view, reads } = this.#dependencies
+    if (view.tracesHooks !== true) return undefined
+    const depths = await Promise.all(causes.map(({ list, id }) => hookDepthOf(reads, [list, id])))
+    const depth = Math.max(...depths)
+    return depth === 0 ? undefined : { via: 'server', depth }
+  }
+
+  #outcomeOf(error: unknown): Outcome {
+    if (isOutage(error)) return 'failed'
+    this.#dependencies.lifetime.report(error)
+    return 'refused'
+  }
+}

@@ -1,0 +1,77 @@
+/** Work that must be repeated. It is only in memory, so no checkpoint is saved while there is any. */
+import { forEachConcurrently } from '../../store/support/semaphore.ts'
+import type { Lifetime } from './lifetime.ts'
+import type { Reads } from './reads.ts'
+
+/**
+ * `settled` waits only for `failed` work. A `refused` write needs somebody to change something, such
+ * as a grant. `unconfirmed` work has used degraded reads, and is repeated when all owners answer.
+ */
+export type Reason = 'failed' | 'refused' | 'unconfirmed'
+
+interface Retry {
+  readonly reason: Reason
+  readonly failures: number
+  readonly dueAtMs: number
+  readonly work: () => Promise<unknown> | void
+}
+
+const retriesMax = 10_000
+const retriesAtOnce = 16
+const tickMs = 500
+
+export class Retries {
+  readonly #lifetime: Lifetime
+  readonly #reads: Reads
+  readonly #rescanAll: () => void
+  readonly #waiting = new Map<string, Retry>()
+
+  /** `rescanAll` finds again whatever has not fitted in here. */
+  constructor(lifetime: Lifetime, reads: Reads, rescanAll: () => void) {
+    this.#lifetime = lifetime
+    this.#reads = reads
+    this.#rescanAll = rescanAll
+    lifetime.spawn(() => this.#run())
+  }
+
+  get size(): number {
+    return this.#waiting.size
+  }
+
+  count(reason: Reason): number {
+    return [...this.#waiting.values()].filter(retry => retry.reason === reason).length
+  }
+
+  /** `work` adds itself again if it fails again. */
+  add(key: string, reason: Reason, work: Retry['work']): void {
+    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    const failures = reason === 'unconfirmed' ? 0 : (this.#waiting.get(key)?.failures ?? 0) + 1
+    if (this.#waiting.size < retriesMax || this.#waiting.has(key)) {
+      const dueAtMs = nowMs + this.#lifetime.backoffMs(failures)
+      this.#waiting.set(key, { reason, failures, dueAtMs, work })
+    } else if (!this.#waiting.has(`overflow ${reason}`)) {
+      const dueAtMs = nowMs + this.#lifetime.backoffMs(Infinity)
+      this.#waiting.set(`overflow ${reason}`, { reason, failures, dueAtMs, work: this.#rescanAll })
+    }
+    this.#lifetime.notify()
+  }
+
+  async #run(): Promise<void> {
+    const lifetime = this.#lifetime
+    for (;;) {
+      await lifetime.until(() => this.#waiting.size > 0)
+      await lifetime.sleep(tickMs)
+      const due = [...this.#waiting].filter(([, retry]) => this.#isDue(retry))
+      await forEachConcurrently(due, retriesAtOnce, async ([key, retry]) => {
+        await retry.work()
+        if (this.#waiting.get(key) === retry) this.#waiting.delete(key)
+      })
+      lifetime.notify()
+    }
+  }
+
+  #isDue({ reason, dueAtMs }: Retry): boolean {
+    if (reason === 'unconfirmed' && this.#reads.isDegraded) return false
+    return dueAtMs <= this.#lifetime.surroundings.monotonicMs()
+  }
+}

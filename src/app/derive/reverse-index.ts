@@ -1,0 +1,93 @@
+/**
+ * For each source, the groups that have its row. When a visit passes from Ada to Ben, only this
+ * index tells that Ada has a row to lose.
+ *
+ * An entry is an observed-remove set: concurrent values are united. A back end adds a group after it
+ * has created the row, and removes it only from an entry that it has read before the row. So no
+ * removal hides a row that another back end has just created.
+ */
+import { keyBytesMax } from '../../dynamo/core/limits.ts'
+import type { CodecCollection } from '../../store/api/collections.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { utf8Bytes } from '../../store/support/text.ts'
+import { reservedKeys } from '../keys/reserved-keys.ts'
+import { hashOf } from '../model/ids.ts'
+import type { FollowedLists } from './followed-lists.ts'
+import { hasCode, type Lifetime } from './lifetime.ts'
+import type { Range, Reads } from './reads.ts'
+import type { Lists } from './types.ts'
+import { hasTargetGroups, ownList, type SourcePath, type View } from './view.ts'
+
+export interface IndexEntry {
+  /** The groups that may have the row. */
+  readonly groups: readonly string[]
+  readonly replace?: (groups: readonly string[]) => Promise<unknown>
+}
+
+/** The rest of a key is for the name of the list. */
+const idBytesMax = keyBytesMax - 48
+
+export const fitsIndex = (rowId: string): boolean => utf8Bytes(rowId) <= idBytesMax
+
+export class ReverseIndex {
+  readonly #view: View
+  readonly #reads: Reads
+  readonly #lists: FollowedLists
+  readonly #entries: CodecCollection<readonly string[]>
+  /** A back end whose ticket covers only the app's lists looks into every group instead. */
+  #isForbidden = false
+
+  constructor({ peer }: Lifetime, view: View, reads: Reads, lists: FollowedLists) {
+    this.#view = view
+    this.#reads = reads
+    this.#lists = lists
+    this.#entries = peer
+      .collection(`${reservedKeys.derived}index`, {
+        codec: json<readonly string[]>(),
+        merge: all => [...new Set(all.flat())].sort()
+      })
+      .in(hashOf(view.into.list))
+  }
+
+  /** The groups that may have rows of these sources, if the index is not used for them. */
+  groupsWithoutIndex(path: SourcePath | undefined): readonly string[] | undefined {
+    if (!hasTargetGroups(this.#view)) return [ownList]
+    if (this.#view.keepsGroup === true) return path?.slice(0, 1) ?? []
+    return this.#isForbidden ? this.#allGroups() : undefined
+  }
+
+  async get(rowId: string, path: SourcePath | undefined): Promise<IndexEntry> {
+    const known = this.groupsWithoutIndex(path)
+    if (known !== undefined || !fitsIndex(rowId)) return { groups: known ?? this.#allGroups() }
+    const entries = this.#entries
+    const record = await this.#reads.record([entries.list, rowId]).catch(this.#noteForbidden)
+    if (record === undefined) return { groups: this.#allGroups() }
+    const { value = [], error } = entries.decode(rowId, record.siblings)
+    return {
+      groups: error === undefined ? value : this.#allGroups(),
+      replace: groups =>
+        (groups.length === 0
+          ? entries.delete(rowId, record.context)
+          : entries.put(rowId, record.context, groups)
+        ).catch(this.#noteForbidden)
+    }
+  }
+
+  /** Pages of groups by row id. They end early if the index turns out to be forbidden. */
+  async *pages(range: Range): AsyncGenerator<ReadonlyMap<string, unknown>> {
+    try {
+      yield* this.#reads.pages(this.#entries as Lists<unknown>, range)
+    } catch (error) {
+      this.#noteForbidden(error)
+    }
+  }
+
+  #allGroups(): readonly string[] {
+    return [...this.#lists.targets.keys()]
+  }
+
+  readonly #noteForbidden = (error: unknown): undefined => {
+    if (!hasCode(error, /^ERR_FORBIDDEN/)) throw error
+    this.#isForbidden = true
+  }
+}

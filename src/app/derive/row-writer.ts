@@ -1,0 +1,169 @@
+/** Makes one row equal to its wanted value, and notices a row that will not stay so. */
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { writingAs, type Author } from '../../store/extension/write-author.ts'
+import { isSameValue } from '../runtime/same-value.ts'
+import { digestOf } from './digest.ts'
+import type { Target } from './followed-lists.ts'
+import { hasCode, isOutage, type Lifetime } from './lifetime.ts'
+import { Unreadable, type Reads } from './reads.ts'
+
+export interface Row {
+  readonly target: Target
+  readonly id: string
+  /** `undefined` if the row must not exist. */
+  readonly wanted: unknown
+  readonly source: { readonly list: string; readonly id: string }
+  /** The number of the reconciliation that asks for it. */
+  readonly run: number
+  readonly author: () => Promise<Author | undefined>
+}
+
+export type Outcome = 'right' | 'created' | 'repaired' | 'failed' | 'refused'
+
+/** The latest attempts to give a row one value. Values are digests. */
+interface Attempts {
+  readonly wanted: string
+  /** What counts as right instead, because the list does not take the wanted value as it is. */
+  accepted?: string
+  count: number
+  notBeforeMs: number
+  run: number
+  isRefused?: boolean
+}
+
+export const recentRowsMax = 16_384
+/** A row that is wrong again after so many writes has another writer. */
+const writesBeforeAlarm = 4
+/** A row that has stayed right for so long begins a new count. */
+const steadyMs = 60_000
+/** The errors that a row brings with it, so that no later write of it can succeed. */
+const faultsOfRow = /^ERR_(?:VALUE|KEY)_/
+
+export class RowWriter {
+  writes = 0
+  readonly #lifetime: Lifetime
+  readonly #reads: Reads
+  readonly #recent = new RecentMap<string, Attempts>(recentRowsMax)
+
+  constructor(lifetime: Lifetime, reads: Reads) {
+    this.#lifetime = lifetime
+    this.#reads = reads
+  }
+
+  /** True if that reconciliation has left this value in the row. */
+  hasWritten(run: number, target: Target, id: string, value: unknown): boolean {
+    const attempts = this.#recent.get(target.key + id)
+    return attempts?.run === run && (attempts.accepted ?? attempts.wanted) === digestOf(value)
+  }
+
+  async repair(row: Row): Promise<Outcome> {
+    await row.target.feed.opened()
+    const held = await this.#reads.value(row.target.list, row.id)
+    if (!(held instanceof Unreadable) && isSameValue(held, row.wanted)) {
+ this.#forgetOtherValue(row)
+ return 'right'
+}
+    const attempts = this.#attemptsAt(row)
+    if (attempts.accepted !== undefined && attempts.accepted === digestOf(held)) return 'right'
+    // Two versions of `rows` overwrite each other during a deploy, so they back off.
+    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    if (attempts.count > 1 && nowMs < attempts.notBeforeMs) return 'failed'
+    const author = await row.author()
+    this.#lifetime.signal.throwIfAborted()
+    this.writes += 1
+    return writingAs(author, () =>
+      this.#write(row, held, attempts).catch((error: unknown) => this.#failed(row, attempts, error))
+    )
+  }
+
+  /** Another back end was first with this value. A return to the earlier one is then no repetition. */
+  #forgetOtherValue({ target, id, wanted }: Row): void {
+    const known = this.#recent.get(target.key + id)
+    if (known !== undefined && known.wanted !== digestOf(wanted)) this.#recent.take(target.key + id)
+  }
+
+  #attemptsAt({ target, id, wanted: value, run }: Row): Attempts {
+    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    const wanted = digestOf(value)
+    const known = this.#recent.get(target.key + id)
+    const attempts = known?.wanted === wanted ? known : { wanted, count: 0, notBeforeMs: 0, run }
+    if (nowMs > attempts.notBeforeMs + steadyMs) attempts.count = Math.min(attempts.count, 1)
+    attempts.run = run
+    this.#recent.set(target.key + id, attempts)
+    return attempts
+  }
+
+  async #write(row: Row, held: unknown, attempts: Attempts): Promise<Outcome> {
+    const lifetime = this.#lifetime
+    if (row.wanted === undefined || held instanceof Unreadable) await this.#delete(row)
+    const isNew = row.wanted !== undefined && (await this.#put(row, attempts)) === undefined
+    attempts.count += 1
+    attempts.isRefused = false
+    attempts.notBeforeMs = lifetime.surroundings.monotonicMs() + lifetime.backoffMs(attempts.count)
+    if (attempts.count === writesBeforeAlarm) lifetime.report(unsteady(row.target.list.list))
+    return isNew ? 'created' : 'repaired'
+  }
+
+  /**
+   * Resolves to the replaced value. A row may read back differently, as a set does that was given
+   * out of order. If a repeated write leaves it as it was, that is the row from now on.
+   */
+  async #put(row: Row, attempts: Attempts): Promise<unknown> {
+    const { target, id, wanted } = row
+    let before: unknown
+    const replace = (old: unknown): unknown => ((before = old), wanted)
+    const { dot } = await target.list.update(id, replace, { r: this.#reads.quorum })
+    if (attempts.count === 0) return before
+    const after = await this.#reads.value(target.list, id)
+    const { siblings } = await this.#reads.record([target.list.list, id])
+    const isOwn = siblings.length > 0 && siblings.every(sibling => sibling.dot === dot)
+    if (isOwn && after instanceof Unreadable) throw after.error
+    if (isOwn && !isSameValue(after, wanted) && isSameValue(after, before)) {
+      this.#report(row, new StoreError('ERR_CONFLICT', 'It reads back differently, and stays so.'))
+      attempts.accepted = digestOf(after)
+    }
+    return before
+  }
+
+  async #delete({ target, id }: Row): Promise<void> {
+    const key = [target.list.list, id] as const
+    const { values, context } = await this.#reads.record(key)
+    if (values.length > 0) await this.#lifetime.peer.delete(key, context)
+  }
+
+  /** After a refusal the old row goes, because it may show what its source no longer has. */
+  async #failed(row: Row, attempts: Attempts, error: unknown): Promise<Outcome> {
+    if (isOutage(error) || this.#lifetime.signal.aborted) return 'failed'
+    if (attempts.isRefused !== true) this.#report(row, error)
+    attempts.isRefused = true
+    if (row.wanted === undefined) return 'refused'
+    const isGone = await this.#delete(row).then(
+      () => true,
+      (cause: unknown) => hasCode(cause, /^ERR_KEY_/)
+    )
+    if (!isGone || (isStoreError(error) && !faultsOfRow.test(error.code))) return 'refused'
+    attempts.accepted = digestOf(undefined)
+    return 'right'
+  }
+
+  #report({ target, source }: Row, cause: unknown): void {
+    const { list } = target.list
+    const message =
+      `The source ${JSON.stringify(source.id)} of ${JSON.stringify(source.list)} has a row that ` +
+      `${JSON.stringify(list)} does not take: ${cause instanceof Error ? cause.message : String(cause)}`
+    const known = isStoreError(cause) ? cause : undefined
+    const details = { ...known?.details, source, list }
+    this.#lifetime.report(
+      new StoreError(known?.code ?? 'ERR_VALUE_NOT_SERIALIZABLE', message, { details, cause })
+    )
+  }
+}
+
+function unsteady(list: string): StoreError {
+  return new StoreError(
+    'ERR_CONFLICT',
+    `A row of ${JSON.stringify(list)} is still wrong after several writes. Unless the servers ` +
+      'are away, another version of rows writes it too.'
+  )
+}

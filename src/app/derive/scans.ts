@@ -1,0 +1,120 @@
+/**
+ * Schedules the background scans, a page at a time and round robin. A *rebuild* expects wrong rows,
+ * and runs at full speed. A *scrub* expects none, and is throttled until it finds one.
+ */
+import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { isOutage, type Lifetime } from './lifetime.ts'
+
+export type ScanKind = 'rebuild' | 'scrub'
+
+export interface ScanState {
+  kind: ScanKind
+  /** Where the next page begins, in base64url. */
+  from?: string | undefined
+  /**
+   * Another pass follows this one. If a request restarted the pass instead, a team whose members
+   * keep changing would never have its last page checked.
+   */
+  again?: boolean
+}
+
+export interface ScannedPage {
+  readonly next: Uint8Array | undefined
+  readonly hasRepaired: boolean
+}
+
+interface Scanner<List> {
+  scanPage(list: List, from: Uint8Array | undefined): Promise<ScannedPage>
+  finished(list: List): void
+}
+
+/** A scrub takes a tenth of the time. */
+const restFactor = 9
+const restMsMax = 5000
+const afterFailureMs = 2000
+const rebuildsAtOnce = 4
+
+export class Scans<List> {
+  readonly #lifetime: Lifetime
+  readonly #scanner: Scanner<List>
+  readonly #states = new Map<List, ScanState>()
+  /** A list is in neither queue while one of its pages is read. */
+  readonly #queues = { rebuild: new Set<List>(), scrub: new Set<List>() }
+
+  constructor(lifetime: Lifetime, scanner: Scanner<List>) {
+    this.#lifetime = lifetime
+    this.#scanner = scanner
+    lifetime.spawn(() => this.#work('scrub'))
+    for (let at = 0; at < rebuildsAtOnce; at++) lifetime.spawn(() => this.#work('rebuild'))
+  }
+
+  get size(): number {
+    return this.#states.size
+  }
+
+  get hasScrubs(): boolean {
+    return this.#queues.scrub.size > 0
+  }
+
+  stateOf(list: List): ScanState | undefined {
+    return this.#states.get(list)
+  }
+
+  resume(list: List, state: ScanState): void {
+    this.#states.set(list, state)
+    this.#queues[state.kind].add(list)
+    this.#lifetime.notify()
+  }
+
+  /** Each entry of the list will be checked after this call. */
+  request(list: List, kind: ScanKind): void {
+    const state = this.#states.get(list)
+    if (state === undefined) return this.resume(list, { kind })
+    state.again = state.from !== undefined || !this.#queues[state.kind].has(list)
+    if (kind === 'rebuild') this.#unthrottle(list, state)
+  }
+
+  /** Turns all scrubs into rebuilds. */
+  hurry(): void {
+    for (const [list, state] of this.#states) this.#unthrottle(list, state)
+  }
+
+  #unthrottle(list: List, state: ScanState): void {
+    state.kind = 'rebuild'
+    if (this.#queues.scrub.delete(list)) this.resume(list, state)
+  }
+
+  async #work(kind: ScanKind): Promise<void> {
+    const lifetime = this.#lifetime
+    const queue = this.#queues[kind]
+    for (;;) {
+      await lifetime.until(() => queue.size > 0)
+      const [list] = queue
+      if (list === undefined) continue
+      queue.delete(list)
+      const beganMs = lifetime.surroundings.monotonicMs()
+      await this.#step(list, this.#states.get(list) as ScanState)
+      const tookMs = lifetime.surroundings.monotonicMs() - beganMs
+      // Even a rebuild yields to the event loop, which a storage in memory never does.
+      await lifetime.sleep(kind === 'scrub' ? Math.min(tookMs * restFactor, restMsMax) : 0)
+    }
+  }
+
+  async #step(list: List, state: ScanState): Promise<void> {
+    try {
+      const from = state.from === undefined ? undefined : fromBase64Url(state.from)
+      const { next, hasRepaired } = await this.#scanner.scanPage(list, from)
+      if (hasRepaired && state.kind === 'scrub') this.hurry()
+      state.from = next && toBase64Url(next)
+    } catch (error) {
+      if (!isOutage(error)) this.#lifetime.report(error)
+      await this.#lifetime.sleep(afterFailureMs)
+      return this.resume(list, state)
+    }
+    if (state.from !== undefined) return this.resume(list, state)
+    if (state.again === true) return this.resume(list, { kind: state.kind })
+    this.#states.delete(list)
+    this.#scanner.finished(list)
+    this.#lifetime.notify()
+  }
+}

@@ -1,0 +1,144 @@
+/** The definition of a materialized view: where its sources and rows lie, and what the rows are. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { kindOf } from '../../store/support/text.ts'
+import { digestOf } from './digest.ts'
+import { Unreadable } from './reads.ts'
+import type { DerivedRow, DeriveOptions, Groups, Lists } from './types.ts'
+
+/** The group that stands for a collection's own list. */
+export const ownList = ''
+
+/** A list of sources: its group, and then its subgroups, as in `['firm', '2027-03']`. */
+export type SourcePath = readonly [group: string, ...subgroups: string[]]
+
+/** The options of `derive`, and what only a model can tell. */
+export interface View {
+  readonly from: Lists<unknown>
+  readonly fromGroups?: Groups | undefined
+  readonly into: Lists<unknown>
+  readonly intoGroups?: Groups | undefined
+  readonly version?: string | number | undefined
+  rows(
+    source: unknown,
+    entry: unknown,
+    id: string,
+    path: SourcePath
+  ): readonly DerivedRow<unknown>[]
+  /** What can be seen of the app's code. A difference proves a change. Equality proves nothing. */
+  readonly code: string
+  /** True if each row lies in the group of its source. */
+  readonly keepsGroup?: boolean
+  /** With this, any group of `into` is written. It lists those that exist. */
+  readonly listTargets?: ((signal: AbortSignal) => AsyncIterable<string>) | undefined
+  readonly listSubgroups?: ((signal: AbortSignal) => AsyncIterable<SourcePath>) | undefined
+  readonly followsSubgroups?: boolean
+  /** True if writing a row can lead to a hook (`hook-depth.ts`). */
+  readonly tracesHooks?: boolean
+}
+
+/** Where the source of a row lies. */
+export interface Origin {
+  readonly path: SourcePath
+  readonly id: string
+}
+
+export interface Rows {
+  readonly byGroup: ReadonlyMap<string, unknown>
+  readonly failure?: { readonly error: unknown }
+}
+
+const noRows: Rows = { byGroup: new Map() }
+
+export const isVersion = (given: unknown): boolean =>
+  given === undefined || typeof given === 'string' || Number.isFinite(given)
+
+export function viewOf<Source, Value, Group>(options: DeriveOptions<Source, Value, Group>): View {
+  const { from, fromGroups, into, intoGroups, version, rows } = options
+  return {
+    from: from as Lists<unknown>,
+    fromGroups,
+    into: into as Lists<unknown>,
+    intoGroups,
+    version,
+    code: String(rows),
+    rows: (source, entry, id, [group]) =>
+      rows(source as Source, entry as Group, { id, group: group === ownList ? undefined : group })
+  }
+}
+
+export const hasTargetGroups = (view: View): boolean =>
+  view.intoGroups !== undefined || view.listTargets !== undefined
+
+const hasPrefixes = (view: View): boolean =>
+  view.fromGroups !== undefined || view.followsSubgroups === true
+
+export const targetList = ({ into }: View, group: string): Lists<unknown> =>
+  group === ownList ? into : into.in(group)
+
+export function sourceList({ from }: View, [group, ...subgroups]: SourcePath): Lists<unknown> {
+  return subgroups.reduce((list, name) => list.in(name), group === ownList ? from : from.in(group))
+}
+
+/** The id of a row is this prefix, such as `firm:` or `firm/2027-03:`, and the id of its source. */
+export function prefixOf(view: View, path: SourcePath): string {
+  return hasPrefixes(view) ? `${path.map(encodeURIComponent).join('/')}:` : ''
+}
+
+/** A row whose id names no source is nobody's, and is deleted. */
+export function originOf(view: View, rowId: string): Origin | undefined {
+  if (!hasPrefixes(view)) return { path: [ownList], id: rowId }
+  const prefix = rowId.slice(0, rowId.indexOf(':') + 1)
+  try {
+    const [group = '', ...subgroups] = prefix.slice(0, -1).split('/').map(decodeURIComponent)
+    if (subgroups.length > 0 && view.followsSubgroups !== true) return undefined
+    const path: SourcePath = [group, ...subgroups]
+    return prefixOf(view, path) === prefix ? { path, id: rowId.slice(prefix.length) } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** The cursors of a checkpoint count only for a view with the same layout. */
+export function layoutOf(view: View): string {
+  const groups = [view.fromGroups, view.intoGroups].map((each): unknown =>
+    each !== undefined && 'changes' in each ? Reflect.get(each, 'list') : each?.toSorted()
+  )
+  const shape = [hasPrefixes(view), hasTargetGroups(view), view.keepsGroup, view.followsSubgroups]
+  return digestOf([view.from.list, groups, shape])
+}
+
+/** A source that fails has no rows, because its old ones may show what a user has lost. */
+export function rowsOf(view: View, origin: Origin, source: unknown, entry: unknown): Rows {
+  if (source instanceof Unreadable) return { ...noRows, failure: source }
+  if (source === undefined || entry instanceof Unreadable) return noRows
+  try {
+    return checkedRows(view, origin, view.rows(source, entry, origin.id, origin.path))
+  } catch (error) {
+    return { ...noRows, failure: { error } }
+  }
+}
+
+function checkedRows(view: View, origin: Origin, given: readonly DerivedRow<unknown>[]): Rows {
+  const isArray: boolean = Array.isArray(given)
+  if (!isArray) throw wrongRows(view, origin, kindOf(given))
+  const byGroup = new Map(given.map(({ group = ownList, value }) => [group, value]))
+  const isPlaced = (group: unknown): boolean =>
+    typeof group === 'string' && (group !== ownList) === hasTargetGroups(view)
+  if (byGroup.size < given.length) throw wrongRows(view, origin, 'two rows for one group')
+  if (![...byGroup.keys()].every(isPlaced))
+    throw wrongRows(view, origin, 'a row with a wrong group')
+  for (const [group, value] of byGroup) if (value === undefined) byGroup.delete(group)
+  if (byGroup.size === given.length) return { byGroup }
+  return { byGroup, failure: { error: wrongRows(view, origin, 'a row without a value') } }
+}
+
+function wrongRows(view: View, { path, id }: Origin, what: string): StoreError {
+  const { list } = sourceList(view, path)
+  return new StoreError(
+    'ERR_OPTIONS',
+    `For the source ${JSON.stringify(id)} of ${JSON.stringify(list)}, rows has ` +
+      `returned ${what}. It must return an array with at most one row for each group. A row has ` +
+      'a value, and names its group only if there are intoGroups.',
+    { details: { source: { list, id } } }
+  )
+}
