@@ -20,6 +20,8 @@ export class ChangeFeed<Value> {
   cursor: string | undefined
   /** True if all that this peer has heard of is handled. */
   isCurrent = false
+  /** The wall time of the last page that was current. */
+  currentAtMs: number | undefined
   /** Why the feed could not be read, until it has been read again. */
   failure: { readonly error: unknown } | undefined
   readonly #lifetime: Lifetime
@@ -112,5 +114,6 @@ export class ChangeFeed<Value> {
     this.cursor = cursor
     if (this.#mustSkip) this.#consumer.skipped?.(reason)
     this.#mustSkip = false
+    if (isCurrent) this.currentAtMs = Math.floor(this.#lifetime.surroundings.wallMs())
   }
 }

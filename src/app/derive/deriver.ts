@@ -2,6 +2,7 @@
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { holdUpStop } from '../../store/extension/hooks.ts'
+import { Mutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { forEachConcurrently, Semaphore } from '../../store/support/semaphore.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
@@ -9,9 +10,10 @@ import type { ChangeFeed } from './change-feed.ts'
 import { CheckpointStore, type Checkpoint } from './checkpoint.ts'
 import { digestOf } from './digest.ts'
 import { Discovery } from './discovery.ts'
-import { FollowedLists, type FollowedList } from './followed-lists.ts'
+import { FollowedLists, type FollowedList, type Source } from './followed-lists.ts'
 import { Gauges } from './gauges.ts'
 import { Lifetime } from './lifetime.ts'
+import { reconcileMissed } from './missed-changes.ts'
 import { PageCheck } from './page-check.ts'
 import { Reads, Unreadable } from './reads.ts'
 import { Reconciler, type Dependencies } from './reconciler.ts'
@@ -33,6 +35,7 @@ export class Deriver implements Derivation {
   readonly #checkpoints: CheckpointStore
   /** Scans take none of these permits, so a new change never queues behind a rebuild. */
   readonly #changes = new Semaphore(changesAtOnce)
+  readonly #quickPasses = new Mutex()
   /** Is set once the start has asked for all its scans. */
   #header: Omit<Checkpoint, 'lists' | 'omitted'> | undefined
   #stopped: Promise<void> | undefined
@@ -47,6 +50,7 @@ export class Deriver implements Derivation {
     const reads = new Reads(lifetime)
     const lists = new FollowedLists(lifetime, view, {
       changed: (list, page) => this.#changed(list, page),
+      missed: (source, sinceMs) => this.#missed(source, sinceMs),
       scanPage: (list, from) => new PageCheck(this.#dependencies, this.#reconciler).run(list, from)
     })
     const index = new ReverseIndex(lifetime, view, reads, lists)
@@ -157,6 +161,13 @@ export class Deriver implements Derivation {
         await this.#reconciler.rowChanged(list, id, value)
       })
     )
+  }
+
+  #missed(source: Source, sinceMs: number): void {
+    // The scan of this list meets the same errors, and reports them.
+    this.#quickPasses
+      .run(() => reconcileMissed(this.#dependencies, this.#reconciler, source, sinceMs))
+      .catch(() => undefined)
   }
 
   /** Somebody waits, so no scrub is throttled. */

@@ -37,6 +37,8 @@ export type FollowedList = Source | Target
 
 interface Handlers {
   changed(list: FollowedList, page: CollectionChanges<unknown>): Promise<void>
+  /** The feed has skipped the changes since that time. */
+  missed(source: Source, sinceMs: number): void
   scanPage(list: FollowedList, from: Uint8Array | undefined): Promise<ScannedPage>
 }
 
@@ -218,6 +220,7 @@ export class FollowedLists {
   #skipped(list: FollowedList, reason: 'new' | 'reset'): void {
     this.scan(list, 'rebuild')
     if (list.kind === 'source') {
+      this.#handlers.missed(list, list.feed.currentAtMs ?? this.#lifetime.startedAtMs)
       if (reason === 'reset') this.scanAll('target', 'scrub')
       return
     }

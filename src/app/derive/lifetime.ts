@@ -16,6 +16,7 @@ export class Lifetime {
   readonly peer: Peer
   readonly surroundings: Surroundings
   readonly signal: AbortSignal
+  readonly startedAtMs: number
   errors = 0
   readonly #ending: AbortController
   readonly #onError: (error: unknown) => unknown
@@ -24,6 +25,7 @@ export class Lifetime {
   constructor(surroundings: Surroundings, peer: Peer, onError: (error: unknown) => unknown) {
     this.peer = peer
     this.surroundings = surroundings
+    this.startedAtMs = Math.floor(surroundings.wallMs())
     this.#onError = onError
     this.#ending = endingWith(peer)
     this.signal = this.#ending.signal

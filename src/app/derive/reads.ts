@@ -6,7 +6,7 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 import type { Collection } from '../../store/api/collections.ts'
-import type { GetOptions, GetResult, Source } from '../../store/api/requests.ts'
+import type { GetOptions, GetResult, RangeResult, Source } from '../../store/api/requests.ts'
 import { hasCode, isOutage, type Lifetime } from './lifetime.ts'
 import type { Lists } from './types.ts'
 
@@ -59,6 +59,11 @@ export class Reads {
     return this.#read(options => this.#lifetime.peer.get(key, options))
   }
 
+  records(list: string, range: Range): Promise<RangeResult> {
+    const { peer } = this.#lifetime
+    return this.#read(options => peer.range(list, { ...options, ...pageLimits, ...range }))
+  }
+
   /** Resolves to the value, to `undefined`, or to an `Unreadable`. */
   async value(list: Lists<unknown>, id: string): Promise<unknown> {
     try {
@@ -95,9 +100,7 @@ export class Reads {
   }
 
   async #pageOfWrapper(list: Lists<unknown>, range: Range): Promise<Page> {
-    const { entries, next } = await this.#read(options =>
-      this.#lifetime.peer.range(list.list, { ...options, ...pageLimits, ...range })
-    )
+    const { entries, next } = await this.records(list.list, range)
     const values = new Map<string, unknown>()
     for (const { itemText: id } of entries)
       if (id !== undefined) values.set(id, await this.value(list, id))

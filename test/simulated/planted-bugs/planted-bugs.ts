@@ -16,6 +16,7 @@ import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
 import { friendsBugs } from './friends-bugs.ts'
 import { boxBugs } from './box-bugs.ts'
+import { deriveBugs } from './derive-bugs.ts'
 import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -36,6 +37,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...teamBugs,
   ...modelBugs,
   ...hookBugs,
+  ...deriveBugs,
   ...boxBugs,
   ...editBugs,
   ...excuseBugs,

@@ -1,4 +1,4 @@
-/** The planted bugs of `agree`, of actions and of derived lists. */
+/** The planted bugs of `agree` and of actions. */
 import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/app/rules/rules.test.ts'
@@ -63,14 +63,6 @@ export const ruleBugs: readonly PlantedBug[] = [
     find: 'leadMs < toleranceMs ? wallMs : wallMs - leadMs',
     replace: 'wallMs + 0 * leadMs',
     foundBy: 'simulated/store/expiry.test.ts'
-  },
-  {
-    name: 'refused-row-keeps-the-old-one',
-    breaks: 'a derived list goes on showing what its source no longer has',
-    file: 'app/derive/deriver.ts',
-    find: 'if (instead === undefined) wanted.delete(id)',
-    replace: 'if (instead === undefined) return',
-    foundBy: 'unit/app/derive.test.ts'
   },
   {
     name: 'agree-counts-fallbacks',
@@ -305,12 +297,4 @@ export const ruleBugs: readonly PlantedBug[] = [
     replace: 'lists',
     foundBy: foundByKeeping
   },
-  {
-    name: 'derive-trusts-its-rows',
-    breaks: 'a row that somebody else has written stays wrong',
-    file: 'app/derive/deriver.ts',
-    find: 'for (const id of ids) this.#doubt(group, id)',
-    replace: 'void ids',
-    foundBy: 'unit/app/derive.test.ts'
-  }
 ]

@@ -1,0 +1,110 @@
+/** Declared derived lists with subgroups and with hooks, and beside release 0.6.0. */
+import { expect, onTestFinished, test } from 'vitest'
+import * as today from '../../../../src/entry/derive.ts'
+import { text } from '../../../../src/entry/public.ts'
+import { collectionsOf, defineModel } from '../../../../src/entry/teams.ts'
+import type { BackgroundOptions } from '../../../../src/entry/server.ts'
+import { testApp, testCluster } from '../../../../src/entry/testing.ts'
+import { entryOfRelease } from '../../../setup/release-sources.ts'
+import { until } from '../../../setup/until.ts'
+
+const model = defineModel({
+  collections: { visits: { of: text() }, copies: { of: text() }, rota: { of: text() } },
+  roles: { boss: { visits: 'write', copies: 'read', members: 'manage' } },
+  private: { rota: 'read' }
+})
+const forAda = (value: string) => [{ user: 'ada', value }]
+
+async function careApp(options: BackgroundOptions<typeof model>) {
+  const errors: unknown[] = []
+  const app = await testApp({ model, onError: error => void errors.push(error), ...options })
+  onTestFinished(app.stop)
+  await app.teams.found('ada', 'Care', { id: 'firm' })
+  const { team, user } = collectionsOf(app.peer, model)
+  const rows = async () => {
+    await app.settled()
+    return (await user('ada').rota.entries()).entries.map(({ id, value }) => `${id} = ${value}`)
+  }
+  return { visits: team('firm').visits, rows, errors }
+}
+
+test('with subgroups, the entries at any depth have rows with distinct ids', async () => {
+  const { visits, rows, errors } = await careApp({
+    derived: {
+      rota: { from: 'visits', subgroups: true, rows: (_, about) => forAda(`${about.subgroups?.join()}`) }
+    }
+  })
+  const nested = visits.in('03').in('a:b/c')
+  for (const list of [visits, visits.in('03'), nested]) await list.put('1', 'Tea')
+  expect(await rows()).toEqual(['firm/03/a%3Ab%2Fc:1 = 03,a:b/c', 'firm/03:1 = 03', 'firm:1 = '])
+  await nested.delete('1')
+  expect([await rows(), errors]).toEqual([['firm/03:1 = 03', 'firm:1 = '], []])
+})
+
+test.each([
+  [undefined, [{ code: 'ERR_OPTIONS', details: { list: 'visits:firm:03' } }]],
+  [false, []]
+])('with subgroups: %s, a subgroup has no rows', async (subgroups, told) => {
+  const { visits, rows, errors } = await careApp({
+    derived: { rota: { from: 'visits', subgroups, rows: forAda } }
+  })
+  for (const month of ['03', '04']) await visits.in(month).put('1', 'Tea')
+  expect([await rows(), errors]).toMatchObject([[], told])
+})
+
+test('a cycle of a hook and two derived lists ends after ten calls', async () => {
+  let calls = 0
+  const { visits, errors } = await careApp({
+    derived: {
+      copies: { from: 'visits', rows: value => [{ value }] },
+      rota: { from: 'copies', rows: forAda }
+    },
+    onChange: { rota: ({ collections }) => collections.team('firm').visits.put('1', `${++calls}`) }
+  })
+  await visits.put('1', 'Tea')
+  await until(() => errors.length > 0 || calls > 10)
+  expect([calls, errors[0]]).toMatchObject([10, { error: { code: 'ERR_USAGE' } }])
+})
+
+async function moving(grants?: readonly string[]) {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const peer = grants
+    ? await testing.device({ grants: grants.map(prefix => ({ prefix, read: true, write: true })) })
+    : testing.server
+  const from = peer.collection('visits', { of: text() })
+  const into = peer.collection('rota', { of: text() })
+  const intoGroups = ['ada', 'ben', 'eve']
+  const options = { from, into, intoGroups, rows: (group: string) => [{ group, value: 'Tea' }] }
+  async function moveTo(user: string): Promise<void> {
+    await from.put('1', user)
+    for (const each of intoGroups)
+      await until(async () => (await into.in(each).keys()).length === Number(each === user))
+  }
+  return { peer, options, moveTo }
+}
+
+test('rows move on after release 0.6.0 has written them, before, beside and in place of this one', async () => {
+  const earlier = await entryOfRelease<typeof today>('50090660', 'derive')
+  const { peer, options, moveTo } = await moving()
+  const old = earlier.derive(peer, options)
+  await moveTo('ada')
+  const first = today.derive(peer, { ...options, version: 1 })
+  await first.settled()
+  expect(first.metrics()['derive.writes']).toBe(0)
+  await moveTo('ben')
+  await first.stop()
+  await moveTo('eve')
+  await old.stop()
+  await options.from.put('1', 'ada')
+  await today.derive(peer, { ...options, version: 1 }).settled()
+  expect(await options.into.in('eve').keys()).toEqual([])
+})
+
+test("a back end whose ticket covers only the app's lists needs no index", async () => {
+  const { peer, options, moveTo } = await moving(['visits', 'rota'])
+  const derivation = today.derive(peer, options)
+  for (const user of ['ada', 'ben']) await moveTo(user)
+  await derivation.settled()
+  expect(derivation.metrics()['derive.errors']).toBe(0)
+})
