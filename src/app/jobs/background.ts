@@ -35,6 +35,7 @@ export interface Background {
   readonly jobs: Jobs
   readonly derivations: readonly DeclaredDerivation[]
   readonly worker: Worker | undefined
+  readonly noter: ChangeNoter | undefined
   /** Resolves when the calls under way have ended. */
   stop(): Promise<void>
 }
@@ -48,13 +49,10 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
   const isNoting = hooks.size > 0 || keepsHistory(model)
-  noteWrites(
-    peer,
-    model && isNoting
-      ? new ChangeNoter(peer, model, new Set([...hooks.keys(), ...traced]))
-      : undefined
-  )
-  if (model !== undefined) void publishHooked(basics, [...hooks.keys(), ...traced])
+  const hooked = new Set([...hooks.keys(), ...traced])
+  const noter = model && isNoting ? new ChangeNoter(peer, model, hooked, parts.counts) : undefined
+  noteWrites(peer, noter)
+  if (model !== undefined) void publishHooked(basics, [...hooked])
   const published = publishSchedules(
     basics,
     [...declared.schedules.values()],
@@ -69,6 +67,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   )
   return {
     worker,
+    noter,
     derivations,
     jobs: {
       start: async (name, input, options) => {
@@ -89,7 +88,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
 export function keepHistories(given: BackgroundParts): Worker | undefined {
   const parts = workerParts(given, declaredIn({}, undefined))
   if (parts.model === undefined || !keepsHistory(parts.model)) return undefined
-  noteForBackEnds(parts.peer, parts.model)
+  noteForBackEnds(parts.peer, parts.model, parts.counts)
   return new Worker(parts)
 }
 

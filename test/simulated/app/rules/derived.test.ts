@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { Deriver } from '../../../../src/app/derive/deriver.ts'
 import type { DeriveOptions } from '../../../../src/app/derive/types.ts'
 import { viewOf } from '../../../../src/app/derive/view.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { register, text } from '../../../../src/entry/public.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
 import { Stage, type Process } from './stage.ts'
@@ -58,15 +59,15 @@ async function careApp({ peer, surroundings }: Process) {
   return { peer, teams, from, into, visits, computed, errors, start, rows, runOnce, sleep }
 }
 
-async function play(story: (app: App, stage: Stage) => Promise<void>, servers = 1): Promise<void> {
+async function play(story: (app: App, stage: Stage, server: PeerId) => Promise<void>, servers = 1): Promise<void> {
   const stage = new Stage({ seed: 'derived', partitions: 8 })
-  await stage.addServers(servers)
+  const [server = expect.unreachable()] = await stage.addServers(servers)
   const name = stage.addBackEnd(() => undefined)
   await stage.cluster.comeUp()
   let hasEnded = false
   const end = (): boolean => (hasEnded = true)
   const playing = careApp(stage.process(name) ?? expect.unreachable()).then(async app => {
-    await story(app, stage)
+    await story(app, stage, server)
     expect(app.errors).toEqual([])
   })
   playing.then(end, end)
@@ -170,9 +171,8 @@ test('new changes overtake a rebuild, which goes on where it has stopped', () =>
   }))
 
 test('a change that was read without one of its owners is read again with it', () =>
-  play(async ({ peer, visits, computed, start, rows, sleep }, { cluster }) => {
+  play(async ({ visits, computed, start, rows, sleep }, { cluster }, away) => {
     await start().settled()
-    const away = peer.ring().members.find(({ peerId }) => peerId !== peer.peerId)?.peerId as never
     cluster.crash(away)
     await visits.put('1', 'ben')
     await sleep(30_000)
