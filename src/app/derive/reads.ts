@@ -42,7 +42,6 @@ export class Reads {
   /** Work during which this count has risen may have seen stale values. */
   degradedCount = 0
   readonly #lifetime: Lifetime
-  #options: GetOptions | undefined
 
   constructor(lifetime: Lifetime) {
     this.#lifetime = lifetime
@@ -112,7 +111,8 @@ export class Reads {
       try {
         return fromOwners(await read(this.#allOwners()))
       } catch (error) {
-        if (!isOutage(error)) throw error
+        // A read that needs only one owner cannot do with fewer.
+        if (!isOutage(error) || this.#allOwners().r === undefined) throw error
         this.#degradeUntil(read)
       }
     this.degradedCount += 1
@@ -132,12 +132,11 @@ export class Reads {
   }
 
   #allOwners(): GetOptions {
-    if (this.#options !== undefined) return this.#options
     const ring = this.#lifetime.peer.ring()
     // With full replication the feed and the reads both use this member's own replica.
-    return (this.#options = isFullyReplicated(ring)
-      ? {}
-      : { r: ring.replicas, sloppy: false, timeoutMs: allOwnersTimeoutMs })
+    if (isFullyReplicated(ring)) return {}
+    if (ring.owners[0]?.length === 1) return { sloppy: false }
+    return { r: ring.replicas, sloppy: false, timeoutMs: allOwnersTimeoutMs }
   }
 }
 

@@ -61,9 +61,9 @@ export class RowWriter {
     await row.target.feed.opened()
     const held = await this.#reads.value(row.target.list, row.id)
     if (!(held instanceof Unreadable) && isSameValue(held, row.wanted)) {
- this.#forgetOtherValue(row)
- return 'right'
-}
+      this.#forgetOtherValue(row)
+      return 'right'
+    }
     const attempts = this.#attemptsAt(row)
     if (attempts.accepted !== undefined && attempts.accepted === digestOf(held)) return 'right'
     // Two versions of `rows` overwrite each other during a deploy, so they back off.

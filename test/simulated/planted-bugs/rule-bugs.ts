@@ -296,5 +296,5 @@ export const ruleBugs: readonly PlantedBug[] = [
     find: 'others.length > 0 ? others : lists',
     replace: 'lists',
     foundBy: foundByKeeping
-  },
+  }
 ]

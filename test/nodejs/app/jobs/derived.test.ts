@@ -31,7 +31,11 @@ async function careApp(options: BackgroundOptions<typeof model>) {
 test('with subgroups, the entries at any depth have rows with distinct ids', async () => {
   const { visits, rows, errors } = await careApp({
     derived: {
-      rota: { from: 'visits', subgroups: true, rows: (_, about) => forAda(`${about.subgroups?.join()}`) }
+      rota: {
+        from: 'visits',
+        subgroups: true,
+        rows: (_, about) => forAda(`${about.subgroups?.join()}`)
+      }
     }
   })
   const nested = visits.in('03').in('a:b/c')

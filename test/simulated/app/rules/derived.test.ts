@@ -59,7 +59,10 @@ async function careApp({ peer, surroundings }: Process) {
   return { peer, teams, from, into, visits, computed, errors, start, rows, runOnce, sleep }
 }
 
-async function play(story: (app: App, stage: Stage, server: PeerId) => Promise<void>, servers = 1): Promise<void> {
+async function play(
+  story: (app: App, stage: Stage, server: PeerId) => Promise<void>,
+  servers = 1
+): Promise<void> {
   const stage = new Stage({ seed: 'derived', partitions: 8 })
   const [server = expect.unreachable()] = await stage.addServers(servers)
   const name = stage.addBackEnd(() => undefined)
