@@ -16,9 +16,10 @@ export async function reconcileMissed(
   source: Source,
   sinceMs: number
 ): Promise<void> {
-  let from: Range['from']
+  // It begins at the end, which the rebuild reaches last.
+  let to: Range['to']
   while (lists.scans.stateOf(source) !== undefined) {
-    const { entries, next } = await reads.records(source.list.list, { from })
+    const { entries, next } = await reads.records(source.list.list, { to, reverse: true })
     const ids = entries
       .filter(({ siblings }) => siblings.some(({ wallTimeMs }) => wallTimeMs >= sinceMs))
       .flatMap(({ itemText }) => itemText ?? [])
@@ -26,7 +27,7 @@ export async function reconcileMissed(
       await reconciler.reconcile(source.prefix + id)
     })
     if (next === undefined) return
-    from = next
+    to = next
     await lifetime.sleep(0)
   }
 }

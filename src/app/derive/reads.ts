@@ -58,7 +58,7 @@ export class Reads {
     return this.#read(options => this.#lifetime.peer.get(key, options))
   }
 
-  records(list: string, range: Range): Promise<RangeResult> {
+  records(list: string, range: Range & { readonly reverse?: boolean }): Promise<RangeResult> {
     const { peer } = this.#lifetime
     return this.#read(options => peer.range(list, { ...options, ...pageLimits, ...range }))
   }

@@ -1,5 +1,6 @@
 /** One run of a home-care app, in a process of its own. It prints what it has used, as JSON. */
 import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import type * as Public from '../../../src/entry/nodejs.ts'
@@ -90,9 +91,10 @@ async function addVisit(): Promise<void> {
 /** A throttled scan rests for five seconds at most, so this also counts all background work. */
 async function untilIdle(): Promise<void> {
   for (let isBusy = true; isBusy;) {
-    const beforeMs = cpuMs()
+    const before = performance.eventLoopUtilization()
     await pause(6000)
-    isBusy = cpuMs() - beforeMs > 400 || performance.now() - lastCallMs < 5900
+    const { utilization } = performance.eventLoopUtilization(before)
+    isBusy = utilization > 0.25 || performance.now() - lastCallMs < 5900
   }
 }
 

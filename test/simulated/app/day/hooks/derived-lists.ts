@@ -78,7 +78,7 @@ export class DerivedLists {
 
   async #compare(peer: Peer): Promise<string | undefined> {
     const read = { r: this.#servers.count }
-    const { entries } = await collectionsOf(peer, declared).team(team).orders.entries(read)
+    const { entries } = await collectionsOf(peer, models[2]).team(team).orders.entries(read)
     const members = (await allTeamsOf(peer).get(team, read)).value?.members ?? []
     for (const [user, list] of listsOf(peer)) {
       const wanted = entries
