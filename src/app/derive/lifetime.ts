@@ -36,11 +36,11 @@ export class Lifetime {
     this.#ending.abort()
   }
 
-  report(error: unknown): void {
+  report(reason: unknown): void {
     if (this.signal.aborted) return
     this.errors += 1
     // A reporter that throws must not end a feed.
-    void (async () => this.#onError(error))().catch(() => undefined)
+    void (async () => this.#onError(reason))().catch(() => undefined)
   }
 
   /** Runs a background task. At the end of the derivation its next wait rejects, which ends it. */

@@ -15,7 +15,6 @@ import { hashOf } from '../model/ids.ts'
 import type { FollowedLists } from './followed-lists.ts'
 import { hasCode, type Lifetime } from './lifetime.ts'
 import type { Range, Reads } from './reads.ts'
-import type { Lists } from './types.ts'
 import { hasTargetGroups, ownList, type SourcePath, type View } from './view.ts'
 
 export interface IndexEntry {
@@ -76,7 +75,7 @@ export class ReverseIndex {
   /** Pages of groups by row id. They end early if the index turns out to be forbidden. */
   async *pages(range: Range): AsyncGenerator<ReadonlyMap<string, unknown>> {
     try {
-      yield* this.#reads.pages(this.#entries as Lists<unknown>, range)
+      yield* this.#reads.pages(this.#entries, range)
     } catch (error) {
       this.#noteForbidden(error)
     }

@@ -55,9 +55,9 @@ export const isVersion = (given: unknown): boolean =>
 export function viewOf<Source, Value, Group>(options: DeriveOptions<Source, Value, Group>): View {
   const { from, fromGroups, into, intoGroups, version, rows } = options
   return {
-    from: from as Lists<unknown>,
+    from,
     fromGroups,
-    into: into as Lists<unknown>,
+    into,
     intoGroups,
     version,
     code: String(rows),
