@@ -19,6 +19,7 @@ import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
 import { mergedValue } from '../../store/peer/collections/write-effect.ts'
+import { depthRecord, tracedName } from '../derive/hook-depth.ts'
 import type { RecordedChange } from '../history/record.ts'
 import { HistoryRecorder } from '../history/recorder.ts'
 import { isHistory } from '../keys/history-names.ts'
@@ -69,6 +70,7 @@ export class ChangeNoter implements Noter {
   covers(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
     const name = collectionOf((list && textOf(list)) ?? '')
+    if (this.#isTraced(name)) return true
     const { options, encrypted, history } = this.#model.collections.get(name) ?? {}
     return !!options && !encrypted && (history !== undefined || this.#hasHook(name))
   }
@@ -127,11 +129,26 @@ export class ChangeNoter implements Noter {
       before,
       after
     }
+    const notes = this.#recordsAndEvent(collection, change, write)
+    if (depth === undefined || !this.#isTraced(collection.name)) return notes
+    return [...notes, depthRecord([list, id], write, depth)]
+  }
+
+  #recordsAndEvent(
+    collection: CheckedCollection,
+    change: CapturedChange,
+    write: TakenWrite
+  ): readonly Note[] {
     const records = this.#historyRecords(collection, change, write)
     if (records === 'queue')
       return this.#event(collection, change, write, collection.history?.keepMs)
     if (!this.#hasHook(collection.name)) return records
     return [...records, ...this.#event(collection, change, write, undefined)]
+  }
+
+  /** True if a derived list can pass a change of this collection on to a hook. */
+  #isTraced(collection: string): boolean {
+    return this.hooked?.has(tracedName(collection)) === true
   }
 
   #hasHook(collection: string): boolean {
