@@ -13,12 +13,12 @@ import {
   type DataTypeCollection,
   type Peer
 } from '../../../../src/entry/server.ts'
-import { collectionsOf } from '../../../../src/entry/teams.ts'
+import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
 import { testApp } from '../../../../src/entry/testing.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
-import { listening } from '../server/app.ts'
+import { cluster, listening, smallRing } from '../server/app.ts'
 import { when } from './app.ts'
-import { headersOf, userOf } from './devices.ts'
+import { deviceAt, headersOf, userOf } from './devices.ts'
 import { printed } from './printed.ts'
 
 interface Firm {
@@ -54,6 +54,67 @@ test('a user who is no member founds no team, and reads nothing of the firm', as
   const { links } = collectionsOf(peer, model).team('firm')
   await expect(teams.found('Rivals')).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
   await expect(links.entries()).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+})
+
+test('a customer reads her own jobs and photos, and nothing else of the firm', async () => {
+  const [model, folder] = [await firmModel(), await temporaryFolder()]
+  const { jobsOf, loginOf, addJob } = await printed<{
+    jobsOf: (peer: Peer, customer: string) => Firm['jobs']
+    loginOf: (peer: Peer, user: string) => { user: string }
+    addJob: (session: object, customer: string, picture: Blob) => Promise<void>
+  }>('firm-customer.js')
+  const mesh: AppServer<void, FirmModel> = await startServer({
+    cluster,
+    data: join(folder, 'data'),
+    startAnew: true,
+    login: request => userOf(request) && loginOf(mesh.peer, userOf(request)),
+    model,
+    peer: smallRing
+  })
+  onTestFinished(mesh.stop)
+  await mesh.teams.found('ada', 'Plumbers', { id: 'firm' })
+  const server = createServer()
+  mesh.attach(server)
+  const { url } = await listening(server)
+  const sessionOf = async (user: string) => {
+    const { peer, headers } = await deviceAt(url, user)
+    const storage = join(folder, user)
+    const files = await openFiles({
+      url: `${url}/mesh/files`,
+      user,
+      headers: () => headers,
+      storage
+    })
+    onTestFinished(() => files.close())
+    return { peer, files }
+  }
+  const photoOf = async (peer: Peer, customer: string): Promise<FileReference> => {
+    const { entries } = await jobsOf(peer, customer).entries()
+    return entries[0]?.value.photo ?? expect.unreachable()
+  }
+
+  // A grant covers what continues its prefix with a colon or a slash.
+  const others = ['dan', 'cara:2', 'cara/2']
+  const ada = await sessionOf('ada')
+  for (const customer of ['cara', ...others]) await addJob(ada, customer, new Blob([customer]))
+  await when(ada.files.uploads(), ({ unsent }) => unsent.length === 0)
+  await when(ada.peer.sync(), state => state === 'on the server')
+
+  const cara = await sessionOf('cara')
+  const photo = await cara.files.get(await photoOf(cara.peer, 'cara'))
+  expect(await photo.text()).toBe('cara')
+  const forbidden = { code: 'ERR_FORBIDDEN' }
+  for (const other of others) {
+    await expect(jobsOf(cara.peer, other).entries()).rejects.toMatchObject(forbidden)
+    await expect(cara.files.get(await photoOf(mesh.peer, other))).rejects.toMatchObject(forbidden)
+  }
+  const ownJobs = jobsOf(cara.peer, 'cara')
+  await expect(ownJobs.put('1', job)).rejects.toMatchObject(forbidden)
+  const [id = ''] = await ownJobs.keys()
+  await when(historyOf(jobsOf(ada.peer, 'cara'), id).live(), ({ lines }) => lines.length > 0)
+  await expect(historyOf(ownJobs, id).lines()).rejects.toMatchObject(forbidden)
+  const { jobs } = collectionsOf(cara.peer, model).team('firm')
+  await expect(jobs.entries()).rejects.toMatchObject(forbidden)
 })
 
 test('a link shows one job and its photo without a login, until it is deleted', async () => {

@@ -7,7 +7,7 @@ import { readmeBlocks } from '../../../setup/readme-blocks.ts'
 
 const guides = new Set([
   'docs/guides/teams.md',
-  'docs/guides/own-back-end.md',
+  'docs/guides/custom-back-end.md',
   'docs/guides/firm.md'
 ])
 
