@@ -75,7 +75,9 @@ beforeAll(async () => {
     write,
     `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
   )
-  const upgrade = stepsOf('docs/upgrading.md').filter(({ file }) => file.startsWith('page/'))
+  const upgrade = stepsOf('docs/earlier-releases/upgrading.md').filter(({ file }) =>
+    file.startsWith('page/')
+  )
   followCode(app, upgrade)
   await starter.build()
   await start()

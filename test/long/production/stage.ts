@@ -18,8 +18,8 @@ export const [web, second, third] = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
 export const password = 'only for this run'
 const [front, page] =
   variant === 'servers'
-    ? [web, 'docs/operating/servers-beside-an-app.md']
-    : [floating, 'docs/growing.md']
+    ? [web, 'docs/earlier-releases/servers-beside-an-app.md']
+    : [floating, 'docs/operating/scaling-out.md']
 export const machines = new Machines(folder, front)
 machines.float(web)
 export const operator = new Operator(folder, machines, ['docs/going-to-production.md', page])

@@ -12,7 +12,9 @@ import { eventually } from '../../setup/until.ts'
 
 vi.setConfig({ testTimeout: 180_000 })
 
-const page = readText('docs/operating/recovery.md')
+const [serverBackups = ''] =
+  /^## Backing up servers\n[^]*?(?=^## )/m.exec(readText('docs/operating/backup.md')) ?? []
+const page = readText('docs/operating/recovery.md') + serverBackups
 const secret = createSecret()
 const keys = Array.from({ length: 8 }, (_, index) => `key-${index}`)
 const started: RunningPeer[] = []
@@ -248,7 +250,7 @@ test('every section of the page that has commands is run', () => {
     .split(/^## /m)
     .filter(section => section.includes('```'))
     .map(section => section.slice(0, section.indexOf('\n')))
-  expect(titles).toEqual(Object.keys(disasters))
+  expect(titles.toSorted()).toEqual(Object.keys(disasters).toSorted())
 })
 
 test.each(Object.entries(disasters))('the steps of "%s" work', long, async (title, steps) => {

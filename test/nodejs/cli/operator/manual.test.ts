@@ -1,4 +1,4 @@
-/** Runs the commands of `docs/operating/mending-data.md`, which must print what the page shows. */
+/** Runs the commands of the pages on fixing and importing data, which must print what they show. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,7 +8,8 @@ import { readText } from '../../../setup/project.ts'
 import { runCommand } from '../../../setup/test-terminal.ts'
 import { backEnd } from '../../app/server/app.ts'
 
-const page = readText('docs/operating/mending-data.md')
+const page =
+  readText('docs/operating/fixing-data.md') + readText('docs/operating/import-and-export.md')
 const blocksOf = (heading: string): readonly string[] =>
   [...page.matchAll(new RegExp(`^\`\`\`${heading}\n(.*?)^\`\`\`$`, 'gms'))].map(
     ([, body = '']) => body
