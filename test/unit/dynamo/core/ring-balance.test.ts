@@ -1,5 +1,5 @@
 /**
- * How even the ring is, and how little moves when it changes: the figures of docs/design/ring.md,
+ * How even the ring is, and how little moves when it changes: the figures of the ring's README,
  * checked for several sets of peer ids.
  */
 import { describe, expect, test } from 'vitest'
