@@ -7,7 +7,7 @@ import { readText } from '../setup/project.ts'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { expectAppTestsPass } from './app-tests.ts'
 
-const guides = ['docs/guides/react.md', 'docs/guides/svelte-and-vue.md']
+const guide = 'docs/guides/frameworks.md'
 
 const config = `
   import { svelte } from '@sveltejs/vite-plugin-svelte'
@@ -22,7 +22,7 @@ test('each component shows what another user writes, and passes its own edits on
   const blocks = readmeBlocks()
     .filter(
       ({ page, file }) =>
-        guides.includes(page) ||
+        page === guide ||
         [
           'test-setup.js',
           'model.js',

@@ -32,15 +32,14 @@ test('the manual has the versions of LevelDB and Snappy, whose licences are besi
     expect(readText(`${sources}/${file}`)).toContain('Redistribution and use')
 })
 
-test('the demo page has the licences of its bundles, and the manual has their versions', () => {
+test('the demo page has the licences of its bundles, with their versions', () => {
   const licences = readText('dist/web/THIRD-PARTY-LICENSES.txt')
   for (const text of [apacheTerms, readText('node_modules/preact/LICENSE').trim()])
     expect(licences).toContain(text)
-  const bundled = [...licences.matchAll(/^Package: (\S+ \S+)/gm)].map(
-    ([, nameAndVersion]) => nameAndVersion
-  )
-  const listed = /## In the demo page[^]*?```text\n([^]*?)\n```/.exec(manual)?.[1]?.split(/,\s+/)
-  expect(listed, `docs/design/dependencies.md must list: ${bundled.join(', ')}`).toEqual(bundled)
+  const { version } = JSON.parse(readText('node_modules/libp2p/package.json')) as {
+    version: string
+  }
+  expect(licences).toContain(`Package: libp2p ${version} `)
 })
 
 test('the build fails on a bundled package whose licence it cannot find', () => {

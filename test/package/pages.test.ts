@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { allCommands } from '../../src/cli/program.ts'
 import { errorCodes } from '../../src/dynamo/core/errors.ts'
 import { llmsIndex } from '../../web/site/llms.ts'
-import { building, floors, pagesOf } from '../../web/site/sidebar.ts'
+import { building, pagesOf, sections } from '../../web/site/sidebar.ts'
 import { projectFiles, projectFolder, readText, sourceFiles } from '../setup/project.ts'
 import { pages } from '../setup/readme-blocks.ts'
 import { protoFile, withMessages } from './wire-proto.ts'
@@ -94,23 +94,18 @@ describe('links', () => {
 
   const targetsOf = (page: string): readonly string[] => linksOf(page).map(({ to }) => to)
 
-  test.each(floors)(
-    'README.md links to the index of "$title", and the index to its pages',
-    floor => {
-      expect(targetsOf('README.md')).toContain(floor.index)
-      const linked = [
-        floor.index,
-        ...targetsOf(floor.index),
-        ...targetsOf('docs/reference/calls.md').filter(page => page.includes('/calls/'))
-      ]
-      expect(
-        pagesOf(floor).filter(([, page]) => !linked.includes(page)),
-        `add a line to ${floor.index}`
-      ).toEqual([])
-    }
-  )
+  test.each(sections)('the contents link to each page of "$title"', section => {
+    const linked = [
+      ...targetsOf('docs/contents.md'),
+      ...targetsOf('docs/reference/calls.md').filter(page => page.includes('/calls/'))
+    ]
+    expect(
+      pagesOf(section).filter(([, page]) => !linked.includes(page)),
+      'add a link to docs/contents.md'
+    ).toEqual([])
+  })
 
-  test('README.md leaves most pages to those indexes', () => {
+  test('README.md leaves most pages to the contents', () => {
     expect(
       new Set(targetsOf('README.md').filter(to => !to.endsWith('.ts'))).size
     ).toBeLessThanOrEqual(20)
@@ -124,20 +119,16 @@ describe('links', () => {
   test.each([
     ['the tutorial', ['Tutorial'], /^# Tutorial/],
     ['what a team is', ['Concepts'], /\*\*team\*\*/],
-    ['what a ticket is', ['The parts below'], /\*\*ticket\*\*/],
+    ['what a ticket is', ['Concepts'], /\*\*ticket\*\*/],
     [
       'what ERR_NOT_KNOWN_YET means',
       ['Reference', 'Errors'],
       /^### ERR_NOT_KNOWN_YET\n\n.+\n\n\*\*Remedy/m
     ],
     ['how many grants a ticket holds', ['Reference', 'Limits'], /^\| `grantsMax` \| [\d,]+ \|/m],
-    [
-      'how to replace a dead server',
-      ['Running it', 'Backups and recovery'],
-      /^## Replacing a dead server/m
-    ],
+    ['how to replace a dead server', ['Operating', 'Recovery'], /^## Replacing a dead server/m],
     ['how fast it is', ['Performance'], /^\| put \| 128 \| \d/m],
-    ['where a new test goes', ['The parts below', 'Contributing'], /^## Where a new test goes/m]
+    ['where a new test goes', ['Design', 'Contributing'], /^## Where a new test goes/m]
   ])('a newcomer finds %s from README.md by the links %j', (_question, labels, answer) => {
     const found = labels.reduce((page, label) => {
       const link = new RegExp(String.raw`\[${label}\]\(([^)#]+)`, 'g')
@@ -154,13 +145,20 @@ describe('links', () => {
   })
 })
 
-test.each(pagesOf(building))('"%s", on the first floor, needs no word of the third', (_, page) => {
+const appPages = [
+  'docs/tutorial.md',
+  'docs/coming-from.md',
+  'docs/guides/installing.md',
+  ...pagesOf(building).map(([, path]) => path)
+]
+
+test.each(appPages)('%s, a page on apps, needs no word of the store', page => {
   const wordsBelow =
     /\b(tickets?|grant(s|ed)?|authorit(y|ies)|quorums?|rings?|replicas?|siblings?|vector clocks?|clusters?|peers?|(?<!(encryption|idempotency|foreign|arrow) )keys?)\b/gi
   const paragraphs = proseOf(page)
     .trim()
     .split(/\n{2,}/)
-  // The last paragraph may link to a page of the third floor by its title.
+  // The last paragraph may link to a page on the store by its title.
   const last = paragraphs.pop()?.replace(/\[[^\]]*\]\([^)]*\)/g, '')
   // The names of the API, such as `peer`, are code.
   const prose = [...paragraphs, last]
@@ -169,11 +167,11 @@ test.each(pagesOf(building))('"%s", on the first floor, needs no word of the thi
     .replace(/\s+/g, ' ')
   expect(
     prose.match(wordsBelow),
-    'use the words of docs/concepts.md, or move the passage'
+    'use the words for an app in docs/concepts.md, or move the passage'
   ).toBeNull()
 })
 
-test.each(pagesOf(building))('"%s", on the first floor, uses the model', (_, page) => {
+test.each([...appPages, 'docs/concepts.md'])('%s uses the model', page => {
   expect(
     readText(page).match(/\b(defineTeams|createPeer|testCluster)\(|\.collection\(/g)
   ).toBeNull()
@@ -181,7 +179,11 @@ test.each(pagesOf(building))('"%s", on the first floor, uses the model', (_, pag
 
 describe('the site', () => {
   test('has every page of the manual in its sidebar, once', () => {
-    const listed = ['README.md', ...floors.flatMap(pagesOf).map(([, path]) => path)]
+    const listed = [
+      'README.md',
+      'docs/contents.md',
+      ...sections.flatMap(pagesOf).map(([, path]) => path)
+    ]
     expect(listed.toSorted(), 'correct web/site/sidebar.ts').toEqual(
       pages.filter(page => !page.startsWith('src/')).toSorted()
     )

@@ -3,6 +3,7 @@
  * package.
  */
 import { test } from 'vitest'
+import { readText } from '../setup/project.ts'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { expectAppTestsPass } from './app-tests.ts'
 
@@ -15,5 +16,9 @@ const blocks = readmeBlocks().filter(
 )
 
 test('every test of the guides passes, and none prints a warning', () => {
-  expectAppTestsPass(blocks)
+  expectAppTestsPass([
+    ...blocks,
+    { file: 'peers.test.jsx', text: readText('test/package/peers-guide.jsx') },
+    { file: 'tanstack.test.jsx', text: readText('test/package/tanstack-guide.jsx') }
+  ])
 })

@@ -38,9 +38,9 @@ export function readmeBlocks(): readonly Block[] {
     'docs/guides/edge.md',
     'docs/tutorial.md',
     'docs/going-to-production.md',
-    'docs/growing.md',
-    'docs/operating/servers-beside-an-app.md',
-    'docs/operating/four-machines.md',
+    'docs/operating/scaling-out.md',
+    'docs/earlier-releases/servers-beside-an-app.md',
+    'docs/earlier-releases/four-machines.md',
     'docs/guides/passwords.md'
   ]
   return pages

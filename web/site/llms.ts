@@ -1,6 +1,6 @@
 /** The manual's index for coding assistants, in the format of https://llmstxt.org. */
 import { relative } from 'node:path/posix'
-import { floors, pagesOf } from './sidebar.ts'
+import { pagesOf, sections } from './sidebar.ts'
 
 /** The text of an `llms.txt` that lies in `folder`. `read` gives the text of a page. */
 export function llmsIndex(folder: string, read: (path: string) => string): string {
@@ -9,8 +9,8 @@ export function llmsIndex(folder: string, read: (path: string) => string): strin
   const parts = [
     '# dynamesh',
     `> ${openingOf(read('README.md'))}`,
-    `The [README](${relative(folder, 'README.md')}) shows the store, and three ways to use it. An app behind a login needs only the first two sections below.`,
-    ...floors.map(floor => `## ${floor.title}\n\n${pagesOf(floor).map(line).join('\n')}`)
+    `The [README](${relative(folder, 'README.md')}) shows the store, and three ways to use it.`,
+    ...sections.map(section => `## ${section.title}\n\n${pagesOf(section).map(line).join('\n')}`)
   ]
   return `${parts.join('\n\n')}\n`
 }

@@ -1,155 +1,130 @@
-/**
- * The pages of the manual in reading order, for the site's sidebar and for `llms.txt`. The manual
- * has three floors, and the reference stands beside them.
- */
+/** The pages of the manual in reading order, for the site's sidebar and for `llms.txt`. */
 
 type Page = readonly [label: string, path: string]
 
-export interface Floor {
+export interface Section {
   readonly title: string
-  /** The page that links to all pages of this floor. */
-  readonly index: string
-  readonly sections: Readonly<Record<string, readonly Page[]>>
+  /** The pages by subheading. Those under `''` stand directly below the title. */
+  readonly groups: Readonly<Record<string, readonly Page[]>>
 }
 
-export const building: Floor = {
-  title: 'Building an app',
-  index: 'docs/building.md',
-  sections: {
-    Start: [
-      ['Tutorial', 'docs/tutorial.md'],
+const gettingStarted: Section = {
+  title: 'Getting started',
+  groups: {
+    '': [
+      ['Installing', 'docs/guides/installing.md'],
       ['Concepts', 'docs/concepts.md'],
-      ['From Firestore, Supabase or Convex', 'docs/coming-from.md'],
-      ['Installing', 'docs/guides/installing.md']
+      ['The demo', 'docs/guides/demo.md'],
+      ['Tutorial', 'docs/tutorial.md'],
+      ['Coming from Firestore, Supabase or Convex', 'docs/coming-from.md']
+    ]
+  }
+}
+
+const store: Section = {
+  title: 'The peer-to-peer store',
+  groups: {
+    Peers: [
+      ['Starting a peer', 'docs/guides/peers.md'],
+      ['Browsers alone', 'docs/guides/browsers-alone.md'],
+      ['At the edge', 'docs/guides/edge.md']
     ],
     Data: [
-      ['The model and its rules', 'docs/guides/model.md'],
-      ['Collections and schemas', 'docs/guides/collections.md'],
-      ['Queries', 'docs/guides/queries.md'],
+      ['Keys, lists and collections', 'docs/guides/keys-and-lists.md'],
+      ['Change feeds', 'docs/guides/changes.md'],
+      ['HTTP', 'docs/guides/http.md'],
+      ['Using modules written for LevelDB', 'docs/guides/leveldb.md']
+    ],
+    Access: [
+      ['Secrets, tickets and grants', 'docs/guides/users-and-tickets.md'],
+      ['A custom back end', 'docs/guides/custom-back-end.md']
+    ]
+  }
+}
+
+export const building: Section = {
+  title: 'Building an app',
+  groups: {
+    Data: [
+      ['The model and permissions', 'docs/guides/model.md'],
+      ['Collections, schemas and migrations', 'docs/guides/collections.md'],
+      ['Queries on the device', 'docs/guides/queries.md'],
       ['Photos and other files', 'docs/guides/attachments.md'],
       ['Batches', 'docs/guides/batches.md'],
-      ['Order', 'docs/guides/order.md'],
-      ['Shared text', 'docs/guides/shared-text.md'],
-      ['Encryption', 'docs/guides/encryption.md']
+      ['Ordering by drag and drop', 'docs/guides/order.md'],
+      ['Shared text with Yjs', 'docs/guides/shared-text.md'],
+      ['End-to-end encryption', 'docs/guides/encryption.md']
     ],
     'The page': [
-      ['React', 'docs/guides/react.md'],
-      ['Next.js', 'docs/guides/next-js.md'],
-      ['Svelte and Vue', 'docs/guides/svelte-and-vue.md'],
+      ['React, Svelte and Vue', 'docs/guides/frameworks.md'],
       ['Working offline', 'docs/guides/offline.md'],
       ['Presence', 'docs/guides/presence.md'],
-      ['Rendering on a server', 'docs/guides/server-rendering.md']
+      ['Server-side rendering', 'docs/guides/server-rendering.md'],
+      ['Next.js', 'docs/guides/next-js.md']
     ],
     Users: [
       ['Teams, roles and authors', 'docs/guides/teams.md'],
-      ['Storage quotas for teams and users', 'docs/guides/space.md'],
-      ['Logins and sessions', 'docs/guides/sessions.md'],
-      ['A login with passwords', 'docs/guides/passwords.md'],
-      ['Accounts in the store', 'docs/guides/accounts.md'],
+      ['Storage quotas', 'docs/guides/quotas.md'],
+      ['Authentication and sessions', 'docs/guides/sessions.md'],
+      ['Accounts, passwords and mail', 'docs/guides/passwords.md'],
       ['Signing out', 'docs/guides/signing-out.md']
     ],
     'The server': [
       ['The server of an app', 'docs/guides/server.md'],
-      ['Actions', 'docs/guides/actions.md'],
+      ['Actions and unique values', 'docs/guides/actions.md'],
       ['Hooks and background jobs', 'docs/guides/jobs.md'],
-      ['History', 'docs/guides/history.md'],
-      ['Unique names', 'docs/guides/agree.md'],
+      ['History (audit log)', 'docs/guides/history.md'],
       ['Derived lists', 'docs/guides/derived-lists.md']
     ],
-    'Tests and examples': [
-      ['An app for one firm', 'docs/guides/firm.md'],
-      ['Testing an app', 'docs/guides/testing.md']
+    'Tests and recipes': [
+      ['Testing an app', 'docs/guides/testing.md'],
+      ['Recipes for one firm', 'docs/guides/firm.md']
     ]
   }
 }
 
-const running: Floor = {
-  title: 'Running it',
-  index: 'docs/running.md',
-  sections: {
-    'One machine': [
+const operating: Section = {
+  title: 'Operating',
+  groups: {
+    Deployment: [
       ['Going to production', 'docs/going-to-production.md'],
-      ['The folder of an app', 'docs/operating/data-folder.md'],
-      ['Browsing data', 'docs/guides/browsing.md'],
-      ['Mending, undoing and moving data', 'docs/operating/mending-data.md'],
-      ['Erasing a user', 'docs/operating/erasing-a-user.md'],
-      ['Continuous backup', 'docs/operating/continuous-backup.md'],
-      ['Backups and recovery', 'docs/operating/recovery.md'],
-      ['Storing files', 'docs/operating/storing-files.md'],
-      ['The app server in production', 'docs/operating/app-server.md'],
-      ['Monitoring', 'docs/operating/monitoring.md']
-    ],
-    'More machines': [
-      ['Growing to three machines', 'docs/growing.md'],
-      ['Running servers', 'docs/operating/servers.md'],
-      ['Networking', 'docs/operating/networking.md'],
+      ['Scaling out to three machines', 'docs/operating/scaling-out.md'],
+      ['Standalone servers', 'docs/operating/servers.md'],
       ['Running a relay', 'docs/operating/relay.md'],
-      ['Membership', 'docs/operating/membership.md']
+      ['Networking', 'docs/operating/networking.md'],
+      ['Storing files', 'docs/operating/storing-files.md']
     ],
-    'New versions': [
-      ['Upgrading', 'docs/upgrading.md'],
-      ['Older releases', 'docs/operating/older-releases.md'],
-      ['Changes', 'CHANGELOG.md']
+    Maintenance: [
+      ['Backup', 'docs/operating/backup.md'],
+      ['Recovery', 'docs/operating/recovery.md'],
+      ['Monitoring', 'docs/operating/monitoring.md'],
+      ['Upgrading', 'docs/upgrading.md']
+    ],
+    Data: [
+      ['The admin console', 'docs/operating/console.md'],
+      ['Fixing data, and undo', 'docs/operating/fixing-data.md'],
+      ['Import and export', 'docs/operating/import-and-export.md'],
+      ['Erasing a user', 'docs/operating/erasing-a-user.md']
     ]
   }
 }
 
-const below: Floor = {
-  title: 'The parts below',
-  index: 'docs/parts-below.md',
-  sections: {
-    'Peers, keys and tickets': [
-      ['A peer by itself', 'docs/guides/peers.md'],
-      ['Browsers alone', 'docs/guides/browsers-alone.md'],
-      ['At the edge', 'docs/guides/edge.md'],
-      ['Keys and lists', 'docs/guides/keys-and-lists.md'],
-      ['Collections without a model', 'docs/guides/without-a-model.md'],
-      ['Yjs documents', 'docs/guides/yjs.md'],
-      ['Users and tickets', 'docs/guides/users-and-tickets.md'],
-      ['Grants and quotas', 'docs/guides/grants.md'],
-      ['A back end from its parts', 'docs/guides/own-back-end.md'],
-      ['The team board', 'docs/guides/team-board.md'],
-      ['Tabs and workers', 'docs/guides/tabs.md'],
-      ['Following changes', 'docs/guides/changes.md'],
-      ['HTTP', 'docs/guides/http.md'],
-      ['LevelDB', 'docs/guides/leveldb.md'],
-      ['The demo', 'docs/guides/demo.md'],
-      ['Simulation', 'docs/guides/simulation.md'],
-      ['Servers beside an app', 'docs/operating/servers-beside-an-app.md'],
-      ['An app of 0.4.0', 'docs/operating/four-machines.md']
-    ],
-    Design: [
-      ['Guarantees', 'docs/design/guarantees.md'],
-      ['Consistency', 'docs/design/consistency.md'],
-      ['Threat model', 'docs/design/threat-model.md'],
-      ['Performance', 'docs/performance.md'],
-      ['The ring', 'docs/design/ring.md'],
-      ['The Dynamo paper', 'docs/design/dynamo-paper.md'],
-      ['Architecture', 'docs/design/architecture.md'],
-      ['Stored formats', 'docs/design/stored-formats.md'],
-      ['Dependencies', 'docs/design/dependencies.md'],
-      ['Contributing', 'docs/contributing.md']
-    ]
-  }
-}
-
-const reference: Floor = {
+const reference: Section = {
   title: 'Reference',
-  index: 'docs/reference.md',
-  sections: {
-    Tables: [
+  groups: {
+    '': [
       ['Options', 'docs/reference/options.md'],
       ['Data types', 'docs/reference/data-types.md'],
       ['Events', 'docs/reference/events.md'],
       ['Errors', 'docs/reference/errors.md'],
       ['Limits', 'docs/reference/limits.md'],
-      ['Bounds of teams and rules', 'docs/reference/teams.md'],
-      ['Sessions and devices', 'docs/reference/sessions.md'],
-      ['Tables of TanStack DB', 'docs/reference/tanstack.md'],
-      ['Platforms', 'docs/reference/platforms.md'],
       ['Command line', 'docs/reference/command-line.md'],
       ['HTTP routes', 'docs/reference/http.md'],
-      ['File formats', 'docs/reference/files.md']
+      ['File formats and addresses', 'docs/reference/files.md'],
+      ['Platforms', 'docs/reference/platforms.md'],
+      ['Validation', 'docs/reference/validation.md'],
+      ["The order of a device's writes", 'docs/reference/writes.md'],
+      ['Tables of TanStack DB', 'docs/reference/tanstack.md']
     ],
     Calls: [
       ['Entry points', 'docs/reference/calls.md'],
@@ -174,10 +149,43 @@ const reference: Floor = {
   }
 }
 
-export const floors: readonly Floor[] = [building, running, below, reference]
+const design: Section = {
+  title: 'Design',
+  groups: {
+    '': [
+      ['How dynamesh implements Dynamo', 'docs/design/dynamo.md'],
+      ['Guarantees', 'docs/design/guarantees.md'],
+      ['Consistency', 'docs/design/consistency.md'],
+      ['Threat model', 'docs/design/threat-model.md'],
+      ['Performance', 'docs/performance.md'],
+      ['Architecture', 'docs/design/architecture.md'],
+      ['Stored formats', 'docs/design/stored-formats.md'],
+      ['Dependencies', 'docs/design/dependencies.md'],
+      ['Contributing', 'docs/contributing.md']
+    ]
+  }
+}
 
-/** The pages of a floor, with its index first. */
-export const pagesOf = ({ title, index, sections }: Floor): readonly Page[] => [
-  [title, index],
-  ...Object.values(sections).flat()
+const appendix: Section = {
+  title: 'Appendix: earlier releases',
+  groups: {
+    '': [
+      ['Upgrading from earlier releases', 'docs/earlier-releases/upgrading.md'],
+      ['Servers beside an app', 'docs/earlier-releases/servers-beside-an-app.md'],
+      ['An app of 0.4.0 on four machines', 'docs/earlier-releases/four-machines.md'],
+      ['Changes', 'CHANGELOG.md']
+    ]
+  }
+}
+
+export const sections: readonly Section[] = [
+  gettingStarted,
+  store,
+  building,
+  operating,
+  reference,
+  design,
+  appendix
 ]
+
+export const pagesOf = ({ groups }: Section): readonly Page[] => Object.values(groups).flat()

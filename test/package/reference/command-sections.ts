@@ -14,7 +14,7 @@ const commands = await allCommands()
 /** A flag counts as shared when this many commands take it with the same help. */
 const sharedFrom = 3
 /** `--help` has the other examples. */
-const examplesMax = 2
+const examplesMax = 1
 /** The page calls these "the cluster flags", in place of naming them for each command. */
 const clusterFlags = ['cluster', 'secret-file', 'key-file', 'open', 'partitions', 'replicas']
 

@@ -3,7 +3,7 @@
  * `<!-- generated: NAME ARGUMENTS -->` and `<!-- end -->`, and what stands outside these marks is
  * written by hand.
  */
-import { basename, extname } from 'node:path'
+import { basename } from 'node:path'
 import { projectFiles, readText } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
 import {
@@ -25,22 +25,11 @@ import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './o
 
 export const referencePages: readonly string[] = projectFiles(
   'docs/reference/**/*.md',
-  'docs/going-to-production.md',
-  'docs/operating/servers-beside-an-app.md'
+  'docs/going-to-production.md'
 )
 
-const languages: Readonly<Record<string, string>> = {
-  '.sh': 'sh',
-  '.service': 'ini',
-  '.conf': 'nginx',
-  '': 'caddyfile'
-}
-
-const includedFile = (name: string): string =>
-  fenced(
-    `${languages[extname(name)] ?? 'text'} ${basename(name)}`,
-    readText(`src/cli/deploy/${name}`).trimEnd()
-  )
+const caddyfile = (name: string): string =>
+  fenced(`caddyfile ${basename(name)}`, readText(`src/cli/deploy/${name}`).trimEnd())
 
 const parts: Readonly<Record<string, (type: string, receiver: string) => string>> = {
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
@@ -69,7 +58,7 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   events: eventsTable,
   errors: errorSections,
   limits: limitSections,
-  file: includedFile,
+  caddyfile,
 
   'command-list': commandsTable,
   'shared-flags': sharedFlagsTable,

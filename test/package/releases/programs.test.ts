@@ -125,7 +125,7 @@ describe.each(releases)('release $name', release => {
 
 test('the pages on upgrading explain every contradiction between the releases', () => {
   // Each paragraph, item and row is put on one line.
-  const page = ['docs/upgrading.md', 'docs/operating/older-releases.md']
+  const page = ['docs/upgrading.md', 'docs/earlier-releases/upgrading.md']
     .map(path => readText(path).replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' '))
     .join('\n')
   const unexplained = Object.values(contradictions).flatMap(cases =>

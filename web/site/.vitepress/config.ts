@@ -5,9 +5,9 @@
  */
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { defineConfig, type MarkdownRenderer } from 'vitepress'
+import { defineConfig, type DefaultTheme, type MarkdownRenderer } from 'vitepress'
 import { llmsIndex } from '../llms.ts'
-import { floors, pagesOf } from '../sidebar.ts'
+import { sections } from '../sidebar.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
@@ -39,24 +39,17 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
-    nav: floors.map(floor => ({
-      text: floor.title,
-      link: linkTo(floor.index),
-      activeMatch: `^/(${pagesOf(floor)
-        .map(([, path]) => path.replace(/\.md$/, ''))
-        .join('|')})$`
-    })),
-    // A floor opens when the reader is on one of its pages.
+    nav: [{ text: 'Contents', link: linkTo('docs/contents.md') }],
+    // A section opens when the reader is on one of its pages.
     sidebar: [
       { text: 'Overview', link: '/' },
-      ...floors.map(({ title, index, sections }) => ({
+      ...sections.map(({ title, groups }) => ({
         text: title,
-        link: linkTo(index),
         collapsed: true,
-        items: Object.entries(sections).map(([text, pages]) => ({
-          text,
-          items: pages.map(([label, path]) => ({ text: label, link: linkTo(path) }))
-        }))
+        items: Object.entries(groups).flatMap(([text, pages]): DefaultTheme.SidebarItem[] => {
+          const items = pages.map(([label, path]) => ({ text: label, link: linkTo(path) }))
+          return text === '' ? items : [{ text, items }]
+        })
       }))
     ]
   },
