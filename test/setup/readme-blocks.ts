@@ -40,8 +40,7 @@ export function readmeBlocks(): readonly Block[] {
     'docs/going-to-production.md',
     'docs/operating/scaling-out.md',
     'docs/earlier-releases/servers-beside-an-app.md',
-    'docs/earlier-releases/four-machines.md',
-    'docs/guides/passwords.md'
+    'docs/earlier-releases/four-machines.md'
   ]
   return pages
     .filter(page => !followed.includes(page))
