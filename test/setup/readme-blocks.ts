@@ -38,10 +38,9 @@ export function readmeBlocks(): readonly Block[] {
     'docs/guides/edge.md',
     'docs/tutorial.md',
     'docs/going-to-production.md',
-    'docs/growing.md',
-    'docs/operating/servers-beside-an-app.md',
-    'docs/operating/four-machines.md',
-    'docs/guides/passwords.md'
+    'docs/operating/scaling-out.md',
+    'docs/earlier-releases/servers-beside-an-app.md',
+    'docs/earlier-releases/four-machines.md'
   ]
   return pages
     .filter(page => !followed.includes(page))
