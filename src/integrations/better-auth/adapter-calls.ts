@@ -78,7 +78,8 @@ export function callsOf({
       if (hasWritten && mustBeSaved(table, change === undefined)) await saved()
       return result
     }
-    const [one, all] = [queries.writeOne.bind(queries), queries.writeAll.bind(queries)]
+    const one = queries.writeOne.bind(queries)
+    const writeAll = queries.writeAll.bind(queries)
 
     return {
       create: async call => {
@@ -98,22 +99,25 @@ export function callsOf({
       count: call => reader().count(tableOf(call), whereOf(call)),
       update: async call =>
         shown(call, await write(call, one, row => ({ ...row, ...call.update }))),
-      updateMany: call => write(call, all, row => ({ ...row, ...call.update })),
+      updateMany: call => write(call, writeAll, row => ({ ...row, ...call.update })),
       incrementOne: async call =>
         shown(
           call,
           await write(call, one, row => ({ ...raised(row, call.increment), ...call.set }))
         ),
       delete: async call => {
-        if (call.where.length > 0) await write(call, all)
+        if (call.where.length > 0) await write(call, writeAll)
       },
-      deleteMany: call => write(call, all),
+      deleteMany: call => write(call, writeAll),
       consumeOne: async call => shown(call, await write(call, one))
     }
   }
 }
 
-/** A login that is lost with its machine is only made again. One that has ended must stay so. */
+/**
+ * If a restore loses a session, its user only logs in again. But a revoked session must stay
+ * revoked, so its removal waits for the backup.
+ */
 const mustBeSaved = (table: string, isRemoval: boolean): boolean =>
   table === 'session' || table === 'verification' ? isRemoval : table !== 'rateLimit'
 
@@ -135,7 +139,7 @@ function raised(row: Row, steps: Increments): Row {
   return { ...row, ...Object.fromEntries(sums) }
 }
 
-/** The loser of two sign-ups at once gets the answer that she would have got a moment later. */
+/** The loser of two concurrent sign-ups gets the answer that she would have got a moment later. */
 function tellIfUserExists(error: unknown): never {
   if (isStoreError(error) && error.details['table'] === userTable && 'taken' in error.details)
     throw APIError.from('UNPROCESSABLE_ENTITY', BASE_ERROR_CODES.USER_ALREADY_EXISTS)

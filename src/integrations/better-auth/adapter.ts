@@ -1,4 +1,4 @@
-/** The tables of the store, behind the interface that Better Auth has for a database. */
+/** Better Auth's database adapter, on the tables of `tables.ts`. */
 import type { BetterAuthOptions } from 'better-auth'
 import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -68,12 +68,12 @@ export function dynameshAdapter(
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
     let tidyAtMs = 0
     const beforeWrite = (table: string): void => {
-      // The version may not have been noted when the adapter was opened.
+      // Better Auth may not have published its version yet when the adapter was opened.
       mustBeSupported(runningVersion())
       mustHaveDurableOwners(peer, [listOf(store, table), 'any'])
       if (Date.now() < tidyAtMs) return
       tidyAtMs = Date.now() + abandonedAfterMs
-      // The notes stay until this has succeeded.
+      // After a failure the intent records stay, so the next recovery tries again.
       tables.finishAbandoned().catch(() => undefined)
     }
     const adapterOn = (queries: Queries): DBAdapter => {

@@ -43,7 +43,7 @@ export function schemaOf(options: BetterAuthOptions): Schema {
   return schema
 }
 
-/** Logins and tokens go after their time, unless the app has asked to keep them. */
+/** Sessions and tokens are deleted when they expire, unless the app has asked to keep them. */
 function expires(table: string, { session, verification }: BetterAuthOptions): boolean {
   if (table === 'session') return session?.preserveSessionInDatabase !== true
   return table === 'verification' && verification?.disableCleanup !== true

@@ -1,6 +1,7 @@
 /**
- * The indexes of a table. An entry is written before its row and deleted after it, so an index may
- * name too many rows, but never too few. It has a hash of the value, and no address or token.
+ * The secondary indexes of a table. An index entry is written before its row and deleted after it,
+ * so an index may name too many rows, but never too few. An entry has only a hash of the indexed
+ * value, so it reveals no address or token.
  */
 import type { Context } from '../../store/api/keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
@@ -13,7 +14,7 @@ import { folded, isAlternative, valuesOf, type Where } from './where.ts'
 
 type Fields = Index['fields']
 
-/** For the fields of each index that any server has asked for, whether it has all rows. */
+/** Each index that any server has declared, by its fields, and whether its backfill is complete. */
 type Catalog = ReadonlyMap<string, boolean>
 
 const rowsPerStep = 500
@@ -33,7 +34,7 @@ export class Indexes {
     )
   }
 
-  /** Resolves when the declared indexes have all rows, also those that are older than an index. */
+  /** Resolves when the declared indexes are backfilled, and so cover rows older than themselves. */
   built(): Promise<void> {
     return (this.#building ??= this.#build().catch((error: unknown) => {
       this.#building = undefined
@@ -64,8 +65,9 @@ export class Indexes {
   }
 
   /**
-   * Deletes those of a row's entries that it does not need. They are read before the fence, so a
-   * change that needs one after all writes it again, and the delete does not cover that write.
+   * Deletes those of these index entries that the row does not need. The entries are read before
+   * the row is fenced. So a concurrent change that needs one writes it again, and the delete does
+   * not supersede that write.
    */
   async tidy(register: Register, entries: readonly Key[]): Promise<void> {
     const { peer } = this.#store
@@ -80,7 +82,7 @@ export class Indexes {
     })
   }
 
-  /** The ids of all rows that can fit, or `undefined` if no index tells them. */
+  /** The ids of all rows that can match, or `undefined` if no index serves the query. */
   async idsFor(where: Where): Promise<readonly string[] | undefined> {
     const narrowed = await this.#idsForAll(where.filter(condition => !isAlternative(condition)))
     const alternatives = where.filter(isAlternative)

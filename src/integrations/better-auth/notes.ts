@@ -1,6 +1,7 @@
 /**
- * Notes of what a change leaves to tidy up, in case a crash cuts it off. No read depends on them:
- * they only keep a crash from leaving index entries, or the passkeys of a deleted user, for ever.
+ * Intent records, for crash recovery. Before a change, a record says what must be cleaned up after
+ * it. No read depends on these records. They only keep a crash from leaving stale index entries, or
+ * the passkeys of a deleted user, for ever.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { accountRemovalMark, signUpMark } from '../../app/keys/removal-keys.ts'
@@ -12,17 +13,19 @@ export interface Note {
   readonly id: string
   /** The index entries that the row may not need. */
   readonly entries: readonly Key[]
-  /** If the row is not there, the rows go that refer to these of its fields. */
+  /**
+   * The row's values that foreign keys refer to. If the row is gone, its delete cascades by them.
+   */
   readonly referred: Readonly<Record<string, unknown>>
 }
 
 /** A full server refuses a sign-up first, and a removal last. */
 export type Purpose = 'sign-up' | 'change' | 'removal'
 
-/** A note of this age is of a change that has been cut off. */
+/** An intent record of this age belongs to a change that was interrupted. */
 export const abandonedAfterMs = 3_600_000
 
-/** Returns a function that deletes the note. */
+/** Returns a function that deletes the intent record. */
 export async function writeNote(
   store: Store,
   note: Note,

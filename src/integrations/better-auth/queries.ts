@@ -17,7 +17,7 @@ export interface Page {
   readonly limit: number
 }
 
-/** Gives the row that was written, or `undefined` if the row no longer fits. */
+/** Gives the row that was written, or `undefined` if the row no longer matches. */
 type Write = (id: string) => Promise<Row | undefined>
 
 const rowsPerStep = 1000
@@ -86,7 +86,7 @@ export class Queries {
     return count
   }
 
-  /** If another caller takes the first row that fits, the next one is tried. */
+  /** If another caller takes the first matching row, the next one is tried. */
   async writeOne(table: string, where: Where, write: Write): Promise<Row | undefined> {
     if (table === userTable) await this.#storeNewUser()
     for await (const { id } of this.#find(table, where)) {

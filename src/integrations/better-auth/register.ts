@@ -1,6 +1,7 @@
 /**
- * The key of one row. It changes by the Paxos of `agree`, with two additions (see `README.md`):
- * an agreed state is marked, so that one `get` reads it, and the key of a removed row is deleted.
+ * A linearizable register that holds one row. It changes by the Paxos of `agree`, with two
+ * additions (see `README.md`): an agreed state is marked, so that one `get` reads it, and the key
+ * of a removed row is deleted.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -55,15 +56,15 @@ interface RowState extends State {
 interface Reading {
   readonly state: RowState
   readonly context: Context
-  /** A late write has put the bytes of a removed row beside its delete. */
+  /** True if a late write has put the bytes of a removed row beside its tombstone. */
   readonly hasRemains: boolean
 }
 
 /** Only a crash or a race leaves ballots without a row. They outlast a server's outage. */
 const ballotsKeptMs = 7 * 24 * 3_600_000
 /**
- * The first 24 digits of a request id are the caller's. A delete has there whether the key has had a
- * row, and the round and the tie-breaker of its ballot.
+ * A tombstone has no value, so its Paxos state is in the first 24 digits of its request id: whether
+ * the key has had a row (1 digit), the ballot's round (7), and the ballot's tie-breaker (16).
  */
 const formOfDelete = /^(.)(.{7})(.{16})/
 
@@ -90,11 +91,14 @@ export class Register {
     return this.#withMutex(() => this.fence())
   }
 
-  /** Reads the row, and makes every change that is under way either count now, or begin again. */
+  /**
+   * Reads the row with a higher ballot. A change in flight either takes effect now, or must retry.
+   */
   async fence(): Promise<Stored | undefined> {
     const { state, hasRemains } = await this.#read()
     if (isQuiet(state) && !hasRemains) return rowIn(state.value)
-    // It waits for no turn, because two changes may fence each other. So it is an author of its own.
+    // This bypasses the mutex, because two changes may fence each other and would deadlock. So it
+    // proposes as an author of its own.
     return (await this.#propose({}, old => old)).after
   }
 

@@ -19,7 +19,7 @@ import { withMutex } from './peer-mutex.ts'
 export type Key = readonly [list: string, item: string]
 export type Item = Pick<RangeEntry, 'itemText' | 'siblings' | 'context'>
 
-/** A `Peer` fits this, and so does a command's way to the cluster. */
+/** A `Peer` implements this, and so does a command's connection to the cluster. */
 export interface AccountsPeer extends Pick<Peer, 'ring'> {
   get(key: Key, options: GetOptions): Promise<GetResult>
   put(key: Key, context: Context | null, value: string, options: PutOptions): Promise<PutResult>
@@ -43,7 +43,9 @@ export const readQuorumOf = ({ peer, isLocal }: Store): Majority['read'] =>
   isLocal === true ? oneReplica : majorityOf(peer).read
 
 export const defaultName = 'main'
-/** After a deploy, all tabs show their logins at once. A server would refuse that many ranges. */
+/**
+ * After a deploy, all tabs present their sessions at once. A server would refuse so many ranges.
+ */
 const rangesAtOnce = 16
 
 export function checkedName(name: string): string {

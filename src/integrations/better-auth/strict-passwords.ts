@@ -1,4 +1,7 @@
-/** What a user expects when she takes her account back from a thief, and Better Auth leaves open. */
+/**
+ * A Better Auth plugin for recovery from an account takeover. It revokes the sessions, links and
+ * codes that Better Auth leaves valid after a password reset.
+ */
 import { APIError, BASE_ERROR_CODES, type AuthContext, type BetterAuthPlugin } from 'better-auth'
 import { createAuthMiddleware, getSessionFromCtx, isAPIError } from 'better-auth/api'
 
@@ -10,7 +13,7 @@ interface User {
   readonly phoneNumber?: string | null
 }
 
-/** Longer than a login takes, with room for clocks that differ. */
+/** Longer than a login takes, with a margin for clock skew. */
 const recentChangeMs = 600_000
 /** Whose password a request resets. Its token is gone when the request has succeeded. */
 const resetUsers = new WeakMap<object, string>()
@@ -75,7 +78,7 @@ const afterLogin = createAuthMiddleware(async ({ context, body }) => {
   throw APIError.from('UNAUTHORIZED', BASE_ERROR_CODES.INVALID_EMAIL_OR_PASSWORD)
 })
 
-/** Better Auth ends only the first hundred. */
+/** Better Auth revokes only the first hundred sessions. */
 const afterEndingOthers = createAuthMiddleware(async request => {
   const own = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
   if (own === null) return

@@ -1,4 +1,7 @@
-/** Rows with unique fields and foreign keys, on the keys of the store. `README.md` says how. */
+/**
+ * Relational tables on the key-value store, with unique constraints and foreign keys. Each row is a
+ * Paxos register, and no transaction spans two rows. `README.md` has the design.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { utf8Bytes } from '../../store/support/text.ts'
@@ -27,7 +30,7 @@ export interface RowChange {
   readonly after?: Row | undefined
 }
 
-/** Is also told of the rows that a removal takes along, before the removed row itself. */
+/** Is also called for the rows that a removal cascades to, before the removed row itself. */
 export type OnChange = ((change: RowChange) => void) | undefined
 
 export class Tables {
@@ -35,7 +38,10 @@ export class Tables {
   readonly #schema: Schema
   readonly #onRemoved: ((table: string, row: Row) => Promise<void> | undefined) | undefined
   readonly #indexes = new Map<string, Indexes>()
-  /** Each request asks for its login again. The id spares it the index, and the row is still read. */
+  /**
+   * The id that each query found last. Every request looks up its session, and the cached id saves
+   * the read of the index. The row itself is still read.
+   */
   readonly #lastFound = new RecentMap<string, string>(rememberedQueriesMax)
 
   constructor(
@@ -57,7 +63,7 @@ export class Tables {
     }
   }
 
-  /** Any row that fits. */
+  /** Any matching row. */
   async first(table: string, where: Where): Promise<Row | undefined> {
     const query = hashOf(JSON.stringify([table, where]))
     const id = this.#lastFound.take(query)
@@ -111,7 +117,7 @@ export class Tables {
     await deleteNote().catch(leftToNote)
   }
 
-  /** Changes the row if it still fits, and returns it as it then is. */
+  /** Changes the row if it still matches, and returns the new row. */
   async update(
     table: string,
     id: string,
@@ -130,7 +136,7 @@ export class Tables {
     return after?.row
   }
 
-  /** Removes the row if it still fits. Of several callers, one gets it. */
+  /** Removes the row if it still matches. Of several concurrent callers, one gets the row. */
   async remove(
     table: string,
     id: string,
@@ -150,7 +156,7 @@ export class Tables {
     return before.row
   }
 
-  /** Tidies up after the changes that a crash has cut off. */
+  /** Cleans up after the changes that a crash has interrupted. */
   finishAbandoned(): Promise<void> {
     return finishAbandoned(this.#store, note => this.#finish(note))
   }
@@ -170,8 +176,9 @@ export class Tables {
   }
 
   /**
-   * Inserts of one unique value fence each other, at a cost that grows with the square of their
-   * number. So those of this process take turns, and all but the first only read the winner's row.
+   * Concurrent inserts of one unique value fence each other, at a quadratic cost. So the inserts of
+   * this process hold a mutex for each unique value, and all but the first only read the winner's
+   * row.
    */
   #afterRivals(
     table: string,
@@ -231,7 +238,9 @@ export class Tables {
     }
   }
 
-  /** The entries to write before a change, and what to look at after it. */
+  /**
+   * The index entries to write before a change, and the intent record for the clean-up after it.
+   */
   async #plan(
     table: string,
     id: string,
@@ -271,7 +280,10 @@ export class Tables {
     }
   }
 
-  /** It looks after the write, so either it sees that the user is deleted, or that deletion sees the row. */
+  /**
+   * Checks the foreign keys. That happens after the write, so either this check sees that the
+   * parent is deleted, or the parent's cascade sees this row.
+   */
   async #mustHaveParents(table: string, row: Row): Promise<void> {
     for (const { field, to } of this.#schema.get(table)?.references ?? []) {
       const value = row[field] ?? null
@@ -284,7 +296,10 @@ export class Tables {
     }
   }
 
-  /** It may be repeated, and is right whether the change of the note has taken effect or not. */
+  /**
+   * Deletes stale index entries, and cascades a removal. It is idempotent, and is correct whether
+   * or not the intended change has taken effect.
+   */
   async #finish({ table, id, entries, referred }: Note, onCascade?: OnChange): Promise<void> {
     await this.#indexesOf(table).tidy(this.#register(table, id, 'removal'), entries)
     for (const { from, field, to, onDelete } of this.#referencesTo(table)) {
@@ -341,7 +356,7 @@ export class Tables {
 const isId = (id: unknown): boolean =>
   typeof id === 'string' && id !== '' && id.isWellFormed() && utf8Bytes(id) <= idBytesMax
 
-/** Tidying up does not change the outcome of a call. Its note or an expiry completes it. */
+/** A failed clean-up does not fail the call. Crash recovery or an expiry completes it later. */
 const leftToNote = (): void => {}
 
 const takenError = (table: string, fields: readonly string[]): StoreError =>

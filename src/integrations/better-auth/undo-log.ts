@@ -1,13 +1,13 @@
 /**
- * Rolls a failed transaction back, by writes that compensate its own. The log is in memory, so the
- * steps of a transaction stay if a crash or an outage cuts it off.
+ * An undo log, which rolls a failed transaction back by compensating writes. The log is in memory,
+ * so the steps of a transaction stay if a crash or an outage cuts it off.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import type { Row } from './schema.ts'
 import type { RowChange, Tables } from './tables.ts'
 
-/** What a step has added to each field that it counts in. */
+/** What a step has added to each field that it increments. */
 export type Increments = Readonly<Record<string, number>>
 
 interface Step extends RowChange {
@@ -61,7 +61,7 @@ export class UndoLog {
   }
 }
 
-/** What other requests have written or counted since then stays. */
+/** Concurrent writes and increments of other requests are preserved. */
 function reverted(row: Row, before: Row, after: Row, increments: Increments): Row {
   const fields = Object.keys(after).map(field => {
     const [value, increment] = [row[field], increments[field]]

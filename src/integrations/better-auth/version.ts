@@ -1,10 +1,10 @@
 /**
- * The versions of Better Auth that the adapter fits. `package.json` cannot name them: npm checks an
- * optional peer dependency also in an app that uses Better Auth with another database.
+ * The versions of Better Auth that the adapter supports. `package.json` cannot name them: npm
+ * checks an optional peer dependency also in an app that uses Better Auth with another database.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
-/** Better Auth exports no version. It notes it here, at the latest while it starts. */
+/** Better Auth exports no version. It sets this global, at the latest while it starts. */
 export function runningVersion(): unknown {
   return Reflect.get(Object(Reflect.get(globalThis, Symbol.for('better-auth:global'))), 'version')
 }
