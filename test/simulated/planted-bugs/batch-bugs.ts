@@ -64,8 +64,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'place-lost-at-reload',
     breaks: 'after a reload, an order overtakes its lines',
     file: 'store/sync/outbox/entry-row.ts',
-    find: '= [row.stampOrPlace, row',
-    replace: '= [0, row',
+    find: 'entry.place = row.stampOrPlace',
+    replace: 'entry.place = 0',
     foundBy
   },
   {

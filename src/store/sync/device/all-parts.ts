@@ -1,4 +1,7 @@
-/** The parts of all tabs, as the running peer asks them during one sign-out. */
+/**
+ * Queries the parts of all tabs during one sign-out. A *part* is a binding that keeps unsent work
+ * outside the outbox, such as files (`../../api/parts.ts`).
+ */
 import { assert, isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { CallerGone } from '../../engine/runtime/caller-gone.ts'

@@ -1,6 +1,7 @@
 /**
- * The bytes of a backup: a line that names the format, a head, blocks, and an empty block as the
- * end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of graves.
+ * The file format of a backup: a line that names the format, a head, blocks, and an empty block as
+ * the end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of
+ * graves.
  *
  * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256
  * that also covers all frames before. So damage, and frames that are missing or out of order, are

@@ -50,6 +50,7 @@ const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
       'with gunzip, or through a DecompressionStream.'
   ],
   [
+    // zip, Zstandard, xz, bzip2 and 7z.
     /^(PK\x03\x04|\x28\xb5\x2f\xfd|\xfd7zXZ|BZh|7z\xbc\xaf)/,
     'The backup is compressed or in an archive. Unpack it first.'
   ],

@@ -92,8 +92,8 @@ async function* entriesOf(
 }
 
 /**
- * A key's entries are taken when its turn comes, because a later write may have replaced the one
- * that was there at the start.
+ * A key's entries are looked up only when it is exported, because a later write may have replaced
+ * the entry that was there at the start.
  */
 async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
   const { entries } = outbox

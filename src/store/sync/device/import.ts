@@ -124,7 +124,7 @@ function checkHead(
 }
 
 /**
- * A kept copy may be of any age. But if its values are young, any delete of them is younger, and
+ * A cached copy may be of any age. But if its values are young, any delete of them is younger, and
  * has not been reaped.
  */
 function withoutStale(

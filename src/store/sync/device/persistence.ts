@@ -1,6 +1,6 @@
 /**
- * Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then
- * there is something to lose.
+ * Requests persistent storage, so that the browser does not evict the data. Firefox asks its user,
+ * so the moment is the first write: then there is something to lose.
  */
 import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { Run } from '../../engine/driver/run.ts'

@@ -1,4 +1,7 @@
-/** The parts that one tab has added, and that tab's answers to the running peer. */
+/**
+ * One tab's registry of device parts (`../../api/parts.ts`). It answers the running peer's
+ * questions about their unsent work.
+ */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Dependency, Milestones } from '../../extension/policy.ts'

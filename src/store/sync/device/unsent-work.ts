@@ -29,7 +29,7 @@ export interface Doomed {
 }
 
 export class UnsentWork {
-  /** The keys and the pieces of all parts. */
+  /** The keys, and the unsent or refused items of all parts. */
   readonly total: number
   readonly #doomed: Doomed
   readonly #parts: readonly PartCount[]
@@ -57,12 +57,10 @@ export class UnsentWork {
     const details: Record<string, number> = { total, keys: total, refused, writes: this.#keys }
     for (const part of this.#parts)
       details[`${part.kind}s`] = (details[`${part.kind}s`] ?? 0) + piecesOf(part)
-    const saving =
-      this.#keys > this.#ownKeys
-        ? 'Some are of closed tabs, which export() leaves out. You can'
-        : this.#keys === total
-          ? 'You can also save them with export(), or'
-          : 'You can'
+    let saving = 'You can'
+    if (this.#keys > this.#ownKeys)
+      saving = 'Some are of closed tabs, which export() leaves out. You can'
+    else if (this.#keys === total) saving = 'You can also save them with export(), or'
     const message =
       `Nothing was deleted: this device may have the only copy of some work (${total}). ` +
       `${this.#reasons().join(' ')} ${saving} give them up with force: true.`

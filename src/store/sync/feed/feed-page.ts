@@ -1,6 +1,6 @@
 /**
- * What a reader of a list's feed gets inside the running peer. `README.md` says why it can be
- * trusted.
+ * The types of a list's change feed, as a reader inside the running peer gets it. `README.md` says
+ * why it can be trusted.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'

@@ -1,7 +1,7 @@
 /**
- * Follows the feed of a list from inside the running peer. The protocol's follower does the work
- * (`dynamo/protocol/feed/follower.ts`). This file begins another one after a lost storage, and leaves out
- * pages that say nothing new.
+ * A list's change feed as an async iterator, inside the running peer. The protocol's follower does
+ * the work (`dynamo/protocol/feed/follower.ts`). This file begins another one after a lost storage,
+ * and leaves out pages that say nothing new.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'

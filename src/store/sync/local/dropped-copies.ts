@@ -1,7 +1,7 @@
 /**
- * Turns the copies that the replica is about to drop into kept copies. Say that a device owns a
+ * Turns the copies that the replica is about to drop into cached copies. Say that a device owns a
  * list until a server joins and takes it over. The device must still show that list when it is
- * offline later. The replica waits until the kept copy is on the disk, so a crash between the two
+ * offline later. The replica waits until the cached copy is on the disk, so a crash between the two
  * loses nothing.
  */
 import { valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
@@ -12,7 +12,7 @@ import type { LocalView } from './local-view.ts'
 
 export class DroppedCopies {
   readonly #view: Pick<LocalView, 'kept' | 'stored'>
-  /** Large copies take turns, so that only one of them is in memory. */
+  /** Large copies are read one at a time, so that only one of them is in memory. */
   readonly #large = new Mutex()
 
   constructor(view: Pick<LocalView, 'kept' | 'stored'>) {
@@ -20,7 +20,7 @@ export class DroppedCopies {
   }
 
   /**
-   * Resolves when the disk has the kept copy, or when the key's list is no longer marked as
+   * Resolves when the disk has the cached copy, or when the key's list is no longer marked as
    * complete there. It also resolves if that commit fails.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {

@@ -1,6 +1,7 @@
 /**
- * The rows of kept copies that a start has read for their index. An app shows its lists just then,
- * so the lists take their rows from here, and the disk is not read a second time.
+ * A short-lived buffer of the cache's rows, which a start has scanned to build the cache's index.
+ * An app shows its lists just then, so the lists take their rows from here, and the disk is not
+ * read a second time.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'

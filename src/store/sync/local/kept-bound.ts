@@ -1,4 +1,4 @@
-/** How many bytes of kept copies a peer may have. */
+/** The size limit of the cache (`kept-copies.ts`). */
 import { keptBytesMaxDefault, keptBytesMaxInBrowser } from '../../../dynamo/core/limits.ts'
 import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import type { Platform } from '../../engine/runtime/platform.ts'

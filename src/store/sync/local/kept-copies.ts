@@ -1,8 +1,9 @@
 /**
  * An on-disk cache of keys that were read or written through this peer and are not in its replica.
- * It serves reads while the owners are unreachable.
+ * It serves reads while the owners are unreachable. Public and stored names call it `kept`, as in
+ * `from: 'kept'` and `keptBytesMax`.
  *
- * A kept copy is not a replica. It serves only local callers and takes no part in anti-entropy or
+ * A cached copy is not a replica. It serves only local callers and takes no part in anti-entropy or
  * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. Copies are
  * evicted at the byte limit and when the storage is full, in the order of `kept-index.ts`.
  *
@@ -268,7 +269,7 @@ export class KeptCopies {
     this.onLoss?.()
   }
 
-  /** Replaces the key's kept copy with `record`. */
+  /** Replaces the key's cached copy with `record`. */
   keep(key: Uint8Array, record: WholeRecord, isUnread = false): void {
     const mapKey = toMapKey(key)
     const known = this.#index.get(mapKey)
@@ -305,7 +306,7 @@ export class KeptCopies {
   }
 
   /**
-   * Merges `record` into the key's kept copy. An own write stays a spare copy until its key is
+   * Merges `record` into the key's cached copy. An own write is evicted first until its key is
    * read.
    */
   async add(key: Uint8Array, record: WholeRecord, isOwnWrite = false): Promise<void> {
@@ -364,7 +365,8 @@ export class KeptCopies {
   }
 
   /**
-   * Wraps the storage for all other writers: when it is full, kept copies are evicted to make room.
+   * Wraps the storage for all other writers: when it is full, cached copies are evicted to make
+   * room.
    */
   makingRoom(): Storage {
     const storage = this.#storage

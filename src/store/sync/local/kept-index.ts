@@ -1,7 +1,8 @@
 /**
- * What is in memory of the kept copies, and which of them is evicted next. They go in this order:
+ * The in-memory index of the cache, and its eviction policy, which is LRU with pinning. Copies are
+ * evicted in this order:
  *
- * 1. *Spare* copies: deletes, and delivered writes that nobody has read.
+ * 1. *Cold* copies: deletes, and delivered writes that nobody has read.
  * 2. The least recently used. A list with a cursor has the age of its cursor's span mark, because
  *    a feed never touches an item that does not change.
  * 3. What is watched, beginning with the largest list.
@@ -13,7 +14,7 @@ import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { markedListName } from './kept-rows.ts'
 import { cursorMarkKey } from './kept-row-writing.ts'
 
-/** One kept copy. Its record is only on the disk. */
+/** One cached copy. Its record is only on the disk. */
 export interface IndexedCopy {
   /** Its key, as a name. */
   readonly name: string
@@ -52,8 +53,8 @@ export class KeptIndex {
   readonly #spare = new Set<string>()
   readonly #used = new Set<string>()
   /**
-   * Copies whose turn had come while they were needed, by the name of the key or list that they
-   * are needed for. Otherwise each eviction would look at all of them again.
+   * Copies that eviction has skipped because they were needed, by the name of the key or list that
+   * pins them. Otherwise each eviction would look at all of them again.
    */
   readonly #passed = new Map<string, Set<string>>()
 
@@ -161,7 +162,7 @@ export class KeptIndex {
       }
   }
 
-  /** The name of the key or list for whose sake a copy is passed over. */
+  /** The name of the key or list that pins a copy. */
   #needOf(name: string, copy: IndexedCopy): string | undefined {
     const { watchedKeys, watchedLists, offlineLists } = this.needs
     const list = neededFor(copy)

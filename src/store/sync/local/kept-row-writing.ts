@@ -1,4 +1,4 @@
-/** Makes the rows that `kept-rows.ts` reads. A page reads before it has loaded this file. */
+/** Encodes the rows that `kept-rows.ts` decodes. A page reads before it has loaded this file. */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'

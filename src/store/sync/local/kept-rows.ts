@@ -1,4 +1,4 @@
-/** The rows of kept copies, span marks and cursors (`kept-copies.ts`). */
+/** The rows of cached copies, span marks and cursors (`kept-copies.ts`). */
 import { concatBytes, equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../../dynamo/core/bytes/codec.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -10,7 +10,7 @@ import { readWholeRecord } from '../../../dynamo/core/versions/record-codec.ts'
 import type { Span } from './spans.ts'
 import { forwards } from '../../engine/runtime/sorted-rows.ts'
 
-/** A change of the kept copy of a key; a deletion if it has no value. */
+/** A change of the cached copy of a key; a deletion if it has no value. */
 export interface KeptRow {
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined

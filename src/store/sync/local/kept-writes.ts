@@ -1,6 +1,6 @@
 /**
- * Brings changes of kept copies to the disk, one commit at a time. Repeated changes of a key are
- * written once.
+ * The write-behind buffer of the cache, with one commit in flight at a time. Repeated changes of a
+ * key are written once.
  *
  * Two kinds of rows make a *claim* about the others. A span mark says that no item of a span of a
  * list is missing, and a cursor says which state of the whole list the items have reached. A page

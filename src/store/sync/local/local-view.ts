@@ -1,8 +1,8 @@
 /**
- * The one answer to "what does this device know of this key or range": the confirmed state, with
- * the device's own writes on top. `README.md` has the design.
+ * The local view of a key or a range: the confirmed state, with the device's own writes on top.
+ * `README.md` has the design.
  *
- * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
+ * The confirmed state is what owners have answered or acknowledged. It is on the disk, as cached
  * copies or in the replica, and for what is watched also in memory. Every answer to a read passes
  * through here, so reads, watches and the outbox all see the same. The pages of a feed go to their
  * watch first, which stores their records with `keep`.
@@ -241,7 +241,7 @@ export class LocalView {
   }
 
   /**
-   * Stores the confirmed state of a key as a kept copy, unless the replica has it. That a key is
+   * Stores the confirmed state of a key as a cached copy, unless the replica has it. That a key is
    * absent is stored too, because the replica has no row to say so.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
@@ -274,8 +274,8 @@ export class LocalView {
   }
 
   /**
-   * Removes the kept copy of a delete that the owners have reaped. If the replica here has missed
-   * the delete and still has the value, the kept copy stays. Without it, the user would see the
+   * Removes the cached copy of a delete that the owners have reaped. If the replica here has missed
+   * the delete and still has the value, the cached copy stays. Without it, the user would see the
    * deleted item again.
    */
   forgetDelete(key: Uint8Array): void {
@@ -293,12 +293,12 @@ export class LocalView {
   /** The replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
     if (!hasValue(before) && this.#mayMissWrites(key)) this.noteArrival(key, record, false)
-    // The replica takes the place of the kept copy only once it has all of its writes. One that
+    // The replica takes the place of the cached copy only once it has all of its writes. One that
     // lags may get one write and still lack another, which the user has seen and would then lose.
     if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
       void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // The kept copy says that the key was absent, but this write has arrived since. Left there, the
-    // copy could hide the write (`wasDeletedBy`).
+    // The cached copy says that the key was absent, but this write has arrived since. Left there,
+    // the copy could hide the write (`wasDeletedBy`).
     else if (this.kept.isAbsent(key)) this.kept.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }

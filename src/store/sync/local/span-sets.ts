@@ -1,4 +1,4 @@
-/** Joins and cuts spans (`spans.ts`), as the parts of a list are loaded or dropped. */
+/** Interval arithmetic on spans (`spans.ts`), for when parts of a list are loaded or dropped. */
 import { type Span, isIn, isCovered } from './spans.ts'
 
 /**
@@ -11,11 +11,10 @@ export function withSpan(spans: readonly Span[], added: Span): readonly Span[] {
   const others: Span[] = []
   for (const span of spans) {
     if (span.before < added.from || span.from > added.before) others.push(span)
-    else
-      [from, before] = [
-        span.from < from ? span.from : from,
-        span.before > before ? span.before : before
-      ]
+    else {
+      if (span.from < from) from = span.from
+      if (span.before > before) before = span.before
+    }
   }
   return [...others, { from, before }]
 }

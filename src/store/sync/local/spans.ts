@@ -1,5 +1,5 @@
 /**
- * A *span* is the part of a list between two keys. Spans say which items are loaded, complete or
+ * A *span* is a half-open interval of a list's keys. Spans say which items are loaded, complete or
  * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
  */
 import { concatBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'

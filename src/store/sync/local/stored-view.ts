@@ -1,5 +1,5 @@
 /**
- * What this device knows of a key or a range without asking anybody: its replica and its kept
+ * What this device knows of a key or a range without asking anybody: its replica and its cached
  * copies, with its own writes on top.
  *
  * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported,
@@ -45,9 +45,9 @@ export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
 
 export interface StoredLayers {
   readonly rows: StoredRows
-  /** Changes of kept copies that are on their way to the disk, by the name of their key. */
+  /** Changes of cached copies that are on their way to the disk, by the name of their key. */
   readonly unwritten: ReadonlyMap<string, KeptRow>
-  /** The kept copies of a list, where they have just been read. */
+  /** The cached copies of a list, where they have just been read. */
   readonly firstScan?: Pick<FirstScan, 'rowsOf'>
   readonly clock: Clock
   /**

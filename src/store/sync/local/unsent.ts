@@ -1,7 +1,7 @@
 /**
- * Which copies in this device's replica are only there, as the protocol's hints and transfers show
- * it. A member has such copies where it has coordinated a write or stood in for an owner. `sync`,
- * `forget` and `export` ask here, and then the outbox.
+ * Finds the copies in this device's replica that no other peer has, from the protocol's hints and
+ * transfers. A member has such copies where it has coordinated a write or stood in for an owner.
+ * `sync`, `forget` and `export` ask here, and then the outbox.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -15,9 +15,9 @@ import { peerState } from '../../engine/cluster/peer-view.ts'
 import type { Run } from '../../engine/driver/run.ts'
 
 /**
- * Whether the copies of the keys in `scope` have reached a server. A key has not while the device
- * holds a hint for each of its durable owners. Hints are on disk, so the answer is also right after
- * a reload.
+ * Whether the copies of the keys in `scope` have reached a server. If the device still holds a hint
+ * for every durable owner of a key, no server has that key's copy. Hints are on disk, so the answer
+ * is also right after a reload.
  */
 export function whereCopiesAre(run: Run, scope: (name: string) => boolean): SyncState {
   const { ringPeer, options, connectivity } = run

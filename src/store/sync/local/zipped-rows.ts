@@ -1,4 +1,4 @@
-/** Merges scans that are in the same order, a page at a time. */
+/** A k-way merge of sorted scans, a page at a time. */
 
 interface NamedRow {
   readonly name: string

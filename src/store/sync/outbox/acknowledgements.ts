@@ -1,6 +1,6 @@
 /**
- * What follows an acknowledgement: the entry gets its receipt, its callers get their answer, and the
- * later entries of its key get its dot.
+ * Handles the acknowledgement of a write: the entry gets its receipt, its callers get their answer,
+ * and the later entries of its key get its dot.
  */
 import { keptStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -15,7 +15,7 @@ import { isProvisional } from './provisional.ts'
 import { noteArrival } from './retention.ts'
 import type { SenderParts } from './sender.ts'
 
-/** A restored server must judge the steps one by one again, so each keeps its spare copy. */
+/** A restored server must validate the steps one by one again, so each step is retained. */
 const isKeptStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
   endsStep && stage === 'delivered' && receipt?.isSpareCopy === true
 

@@ -221,7 +221,8 @@ export class Callers {
     const { row, options, connectionWaitMs } = caller
     const waitedMs = nowMs - caller.sinceMs
     if (row === 'pending') {
-      // A caller that names its time means all of it, however well the disk is doing.
+      // An explicit timeout is a deadline for the whole call. Progress of the disk does not extend
+      // it.
       const progressMs = options.named.includes('timeoutMs') ? -Infinity : this.#hooks.progressMs()
       return Math.min(waitedMs, nowMs - progressMs) < options.timeoutMs
         ? undefined

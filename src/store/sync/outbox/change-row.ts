@@ -1,6 +1,7 @@
 /**
- * The second row of an entry under a model, with its own change. It is a meta row, because earlier
- * releases take an entry's row with an unknown field for damaged. Without it the write is still sent.
+ * The stored form of an entry's own change (`own-changes.ts`), which a rebase needs. It is a
+ * separate row, because earlier releases treat an entry's row with an unknown field as damaged. If
+ * this row is lost, the write is still sent.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'

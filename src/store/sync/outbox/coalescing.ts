@@ -1,6 +1,7 @@
 /**
- * Which unsent writes a new write replaces. A user who types offline makes a thousand edits of one
- * key. Each contains the one before it, so only the last is stored and sent.
+ * Write coalescing: a new write replaces the unsent writes that it contains. A user who types
+ * offline makes a thousand edits of one key. Each contains the one before it, so only the last is
+ * stored and sent.
  */
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { OutboxEntry, Write } from './entry.ts'
@@ -31,7 +32,7 @@ export class Coalescing {
       .filter(other => !entry.isDependent || dependents.mayReplace(other, entry))
   }
 
-  /** True if the servers must judge `earlier` first, as the page did. */
+  /** True if the servers must validate `earlier` by itself first, as the page did. */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
     if (this.#parts.tickets?.isChecked !== true || entry.isDependent) return false
     // As one write, a delete and an add would be an edit, which the role may lack.
@@ -41,7 +42,7 @@ export class Coalescing {
     return (isStep === true || new Set(versions).size > 1) && this.#hasRoomForStep(entry)
   }
 
-  /** Past these bounds a write is coalesced all the same, which is better than not to take it. */
+  /** Past these limits a write is coalesced all the same, which is better than refusing it. */
   #hasRoomForStep({ name }: OutboxEntry): boolean {
     const { entries } = this.#steps
     const { size, bytes } = entries.at.waiting

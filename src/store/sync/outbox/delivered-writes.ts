@@ -1,7 +1,7 @@
 /**
- * Do the owners still have what they have acknowledged? Each record that they send is compared with
- * the entries of its key, and a write that they have lost is sent again (`README.md`, "After the
- * acknowledgement").
+ * Detects acknowledged writes that the owners have lost. Each record that they send is compared
+ * with the entries of its key, and a write that they have lost is sent again (`README.md`, "After
+ * the acknowledgement").
  */
 import { writeOf } from '../../../dynamo/core/versions/order.ts'
 import { afterPut } from '../../../dynamo/core/versions/puts.ts'
@@ -78,13 +78,13 @@ export class DeliveredWrites {
     // If a server is now restored from an old backup, only this write can take that value away
     // again.
     if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
-    // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
-    // from her.
+    // Ben's edit contains Ada's. But after a restore, a server that validates writes takes her
+    // change only from her.
     const isChecked = this.#parts.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
     if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return
-    // The write is superseded, so a spare copy of it saves nothing.
+    // The write is superseded, so there is no need to retain it.
     receipt.isSpareCopy = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
     // would then show the deleted value again.
@@ -96,7 +96,8 @@ export class DeliveredWrites {
   missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
     if (entry.stage === 'delivered') {
       if (this.#wasDeletedAndReaped(entry, receipt)) return this.#steps.remove(entry)
-      // This is no spare copy, so it is not sent again. It leaves the view by itself in a moment.
+      // This write is not retained, so it is not sent again. It leaves the view by itself in a
+      // moment.
       if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
     }
     this.#parts.metrics.count('outbox.resent')
@@ -110,7 +111,8 @@ export class DeliveredWrites {
       entry.seen = { ...entry.seen, context }
       entry.nameFormerDot(receipt.dot)
     }
-    // A loaded spare copy has no place. It must not hold up an earlier entry of its key, which it waits for.
+    // A retained write that was loaded from disk has no rank. It must not block an earlier entry of
+    // its key, which it waits for.
     for (const { number, place } of this.#entries.of(entry.name))
       if (number < entry.number) entry.place = Math.max(entry.place, place)
     this.#entries.move(entry, state)

@@ -1,8 +1,9 @@
 /**
- * Keeps a dependent write behind the work before it. Offline, Ada adds the photo of a receipt, saves
- * a report, and presses "submit". That last write stays in the outbox until the photo and the report
- * are on the server. So every sync state counts it as unsent, and once it is sent, nothing is left
- * for her device to do. No other write waits for a dependent one, so no cycle can form.
+ * A write barrier: a *dependent write* is sent only after all work before it. Offline, Ada adds the
+ * photo of a receipt, saves a report, and presses "submit". That last write stays in the outbox
+ * until the photo and the report are on the server. So every sync state counts it as unsent, and
+ * once it is sent, nothing is left for her device to do. No other write waits for a dependent one,
+ * so no cycle can form.
  *
  * The policy says which writes are dependent, and on what (`store/extension/policy.ts`).
  */
@@ -41,13 +42,13 @@ export class DependentWrites {
   readonly #parts: Pick<Run, 'clock' | 'connectivity' | 'platform'>
   readonly #entries: Entries
   readonly #send: (name: string) => void
-  /** The writes whose earlier work is through. */
+  /** The writes whose earlier work has reached the server. */
   readonly #free = new WeakSet<OutboxEntry>()
-  /** The keys that wait, each with the function that makes it look again. */
+  /** The keys that wait, each with the function that wakes it. */
   readonly #waits = new Map<string, () => void>()
   /** The dependencies that each tab has yet to answer for. It gets no second question meanwhile. */
   readonly #asked = new WeakMap<AskParts, Set<string>>()
-  /** The last write for which the servers had no room. */
+  /** The last write that the servers refused for lack of space. */
   #unfit: OutboxEntry | undefined
   #isStopped = false
 
@@ -76,8 +77,9 @@ export class DependentWrites {
   }
 
   /**
-   * A like must not wait for the video of the write behind it. And online, a key whose first
-   * write were replaced again and again might never have one that is free.
+   * Whether two dependent writes may be coalesced. A user's "like" must not wait for the video of
+   * the write behind it. And online, a key whose first write were replaced again and again would
+   * starve.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
@@ -132,7 +134,7 @@ export class DependentWrites {
     for (const look of this.#waits.values()) look()
   }
 
-  /** A write that has been sent before was free then, perhaps in an earlier run. */
+  /** A write that has been sent before was released then, perhaps in an earlier run. */
   #isFree(entry: OutboxEntry): boolean {
     return entry.mayBeStoredElsewhere || this.#free.has(entry)
   }

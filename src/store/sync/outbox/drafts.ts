@@ -1,4 +1,7 @@
-/** The writes that are stored while their final form waits for a read (`README.md`, "Drafts"). */
+/**
+ * Drafts: provisional writes that are stored while their final form waits for a read, so that a
+ * reload loses no edit (`README.md`, "Drafts").
+ */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 import { asDraft, Waiting } from './entry-state.ts'

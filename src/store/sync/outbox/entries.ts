@@ -1,6 +1,6 @@
 /**
- * The entries of an outbox in memory, and what they make of a confirmed record. It needs no running
- * peer, so early reads use it too.
+ * The in-memory index of the outbox's entries, by key and by stage. It also overlays the entries on
+ * a confirmed record. It needs no running peer, so early reads use it too.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'
@@ -221,8 +221,8 @@ export class Entries implements OwnWrites {
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
-      // After a reload, a kept copy may be the only record that still names the write. If the next
-      // record has a delete of it, only the echo keeps the write from coming back beside that.
+      // After a reload, a cached copy may be the only record that still names the write. If the
+      // next record has a delete of it, only the echo keeps the write from coming back beside that.
       entry.noteEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
       if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
@@ -250,7 +250,7 @@ export class Entries implements OwnWrites {
     return keys
   }
 
-  /** A kept copy is shown at any age, and so is an entry that stands in for one. */
+  /** A cached copy is shown at any age, and so is an entry that stands in for one. */
   #isShown(entry: OutboxEntry): boolean {
     if (entry.stage !== 'delivered') return entry.stage !== 'refused'
     return entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)

@@ -1,4 +1,7 @@
-/** Makes the entry of a write: gives it its number, and links it to the entries that it has seen. */
+/**
+ * The factory of outbox entries. It gives each entry a sequence number, and links it to the earlier
+ * entries that its writer has seen.
+ */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { supersededWritesMax } from '../../../dynamo/core/limits.ts'

@@ -1,4 +1,4 @@
-/** The row of an entry: `o` and the entry's number. */
+/** The stored form of an outbox entry. The row's key is `o` and the entry's sequence number. */
 import { pooledCopy, pooledBytes } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { Writer } from '../../../dynamo/core/bytes/codec.ts'
 import { identifierBytes, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -48,11 +48,11 @@ const fields = {
   follows: list(hex<RequestId>(8, identifierBytes.request)),
   stage: word(9, storedStages),
   mayBeStoredElsewhere: bool(10),
-  /** The place in `refusalReasons`, counted from 1. */
+  /** The index in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
-  // An entry has either a receipt, or a place and a batch, so they share two fields. Release 0.2.0
-  // takes a row with an unknown field for damaged, and ignores these two in a row without a dot.
+  // An entry has either a receipt, or a rank and a batch, so they share two fields. Release 0.2.0
+  // treats a row with an unknown field as damaged, and ignores these two in a row without a dot.
   stampOrPlace: uint(13),
   wallTimeOrBatch: uint(14),
   wallMs: uint(15),
@@ -144,7 +144,10 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows
   entry.series = row.series
-  if (row.dot === undefined) [entry.place, entry.batch] = [row.stampOrPlace, row.wallTimeOrBatch]
+  if (row.dot === undefined) {
+    entry.place = row.stampOrPlace
+    entry.batch = row.wallTimeOrBatch
+  }
   return entry
 }
 

@@ -1,5 +1,6 @@
 /**
- * The stages of an outbox entry, and what an entry knows at each. `README.md` has the diagram.
+ * The state machine of an outbox entry: its stages, and the fields that it has at each. `README.md`
+ * has the diagram.
  *
  * The states are classes and not literals, for the reason given in
  * `dynamo/core/containers/in-flight-map.ts`.
@@ -25,7 +26,7 @@ export const nextStages: Readonly<Record<Stage, readonly Stage[]>> = {
   withdrawn: ['held', 'delivered']
 }
 
-/** The stages of the entries that are in the outbox. A row stores the place in this list. */
+/** The stages of the entries that are in the outbox. A row stores the index in this list. */
 export const storedStages = ['waiting', 'held', 'delivered', 'refused'] as const
 export type StoredStage = (typeof storedStages)[number]
 
@@ -65,7 +66,7 @@ export const asNew: New = { stage: 'new' }
 export const asDraft: Draft = { stage: 'draft' }
 export const asWithdrawn: Withdrawn = { stage: 'withdrawn' }
 
-/** No peer has acknowledged the write. It is shown, and sent when its turn comes. */
+/** No peer has acknowledged the write. It is shown, and is queued for sending. */
 export class Waiting {
   readonly stage = 'waiting'
   /**
@@ -112,7 +113,7 @@ export class Delivered {
   readonly stage = 'delivered'
   readonly receipt: Receipt
   /**
-   * True if the write was last shown on top of a confirmed state that lacks it, as when its kept
+   * True if the write was last shown on top of a confirmed state that lacks it, as when its cached
    * copy was evicted. This entry is then all that the screen has of the write.
    */
   isShownWithoutCopy = false
@@ -128,7 +129,7 @@ export class Refused {
   readonly reason: RefusalReason
   /** The state that the entry had, and to which a retry takes it back. */
   readonly before: Waiting
-  /** What the application's check has said of a `rejected` write, in UTF-8. */
+  /** The validation error of a `rejected` write, in UTF-8. */
   readonly words: Uint8Array | undefined
 
   constructor(reason: RefusalReason, before: Waiting, words?: Uint8Array) {

@@ -30,7 +30,7 @@ import { asNew, type EntryState, type Receipt, type Stage, type Version } from '
 import { isProvisional, provisionalDot } from './provisional.ts'
 import type { Mark } from './taken-calls.ts'
 
-/** What the outbox needs to know of a write that the servers judge (`README.md`, "Under a model"). */
+/** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */
 export interface Provenance {
   /** The values that it was made to. */
   readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
@@ -77,16 +77,18 @@ export class OutboxEntry implements Write {
    * needs the entry's dot to supersede it.
    */
   mayBeStoredElsewhere = false
-  /** Of the calls of tabs that it stands for. They are stored with its row. */
+  /**
+   * The deduplication records of the tabs' calls that it stands for. They are stored with its row.
+   */
   marks = noMarks
 
   /** True if it waits for all work before it (`dependent-writes.ts`). */
   isDependent = false
-  /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
+  /** It is sent when no entry of a lower rank waits (`send-order.ts`). */
   place = 0
   /**
-   * Names its batch, if that has both deletes and other writes, and is 0 otherwise. It is the place
-   * of the batch's deletes.
+   * Identifies its batch, if that has both deletes and other writes, and is 0 otherwise. It is the
+   * rank of the batch's deletes.
    */
   batch = 0
 
@@ -97,7 +99,9 @@ export class OutboxEntry implements Write {
 
   /** What its user has changed in a data type, also in the entries that it has replaced. */
   change: OwnChange | undefined
-  /** True if the servers must judge it before the next write of its key, which cannot replace it. */
+  /**
+   * True if the servers must validate it before the next write of its key, which cannot replace it.
+   */
   endsStep = false
   /** True if a rebase has taken writes out of its context which the owners had lost. */
   wasBuiltOnLost = false
@@ -160,9 +164,9 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * True if only this entry can show the write. An acknowledgement usually makes a kept copy of the
-   * key. But if the owners knew the write already (a repetition), their acknowledgement does not
-   * say what the key has now, and no kept copy is made.
+   * True if only this entry can show the write. An acknowledgement usually makes a cached copy of
+   * the key. But if the owners knew the write already (a repetition), their acknowledgement does
+   * not say what the key has now, and no cached copy is made.
    */
   get standsInForKeptCopy(): boolean {
     const { receipt } = this

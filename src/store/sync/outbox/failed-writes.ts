@@ -1,6 +1,6 @@
 /**
- * What becomes of a write that the owners or the disk do not take. It waits for another attempt, is
- * kept as refused, or is withdrawn if only its own call relies on it (`README.md`, "Refusals").
+ * Error handling for a write that the owners or the disk do not take. It waits for another attempt,
+ * is kept as refused, or is withdrawn if only its own call relies on it (`README.md`, "Refusals").
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'

@@ -1,6 +1,6 @@
 /**
- * Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all
- * changes meanwhile share the next.
+ * Persists the outbox by group commit: one commit is in flight at a time, and all changes that are
+ * made meanwhile share the next one.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -135,7 +135,8 @@ export class OutboxRows {
     if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
       return this.update(entry)
     this.#sent.delete(entry)
-    ;(isDelivered ? this.#delivered : this.#sent).add(entry)
+    const delayed = isDelivered ? this.#delivered : this.#sent
+    delayed.add(entry)
   }
 
   /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
@@ -274,8 +275,8 @@ export class OutboxRows {
   }
 
   /**
-   * One large entry that finds no room must not fail the others, and neither must writes that are
-   * only spare copies.
+   * Retries a failed commit group by group. One large entry that does not fit must not fail the
+   * others. On a full disk, retained writes are evicted first.
    */
   async #writeEach(
     groups: readonly (readonly RowUpdate[])[],

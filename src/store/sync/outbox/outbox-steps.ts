@@ -1,4 +1,4 @@
-/** What the outbox shares with the files that handle one step of a write each. */
+/** The outbox's internal interface, for the files that each handle one step of a write. */
 import type { Journal } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
@@ -31,11 +31,11 @@ export interface OutboxSteps {
   isEnding(): boolean
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined
-  /** @throws `ERR_HINTS_FULL` unless one more write of this size has room */
+  /** @throws `ERR_HINTS_FULL` unless one more write of this size fits */
   mustHaveRoom(bytes: number): void
   /** Drops the oldest delivered entries that are past their bound. */
   forgetOldest(): void
-  /** Calls `Outbox.onNews`. */
+  /** Calls `Outbox.onChange`. */
   tellNews(): void
   /** The local view follows the entry. */
   show(entry: OutboxEntry): void

@@ -1,6 +1,6 @@
 /**
- * This peer's own writes, from the call until they are safe. The local view shows them on top of
- * what the owners have confirmed.
+ * The offline outbox: a persistent queue of this peer's own writes, from the call until they are
+ * safe. The local view shows them on top of what the owners have confirmed.
  *
  * A device puts each write here first, stores it, and sends it when it can. Other peers write
  * directly, and their writes come here when they are acknowledged, so that a stale replica cannot
@@ -103,7 +103,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly #sender: Sender
   #stopReason: StoreError | undefined
 
-  /** `storage` makes room when it is full. */
+  /** `storage` evicts cached copies when it is full. */
   constructor(parts: SenderParts, storage: Storage) {
     const { options, protocol } = parts
     this.#parts = parts
@@ -433,7 +433,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * A device that is offline for days may have a write on its screen whose kept copy was evicted.
+   * A device that is offline for days may have a write on its screen whose cached copy was evicted.
    * That write stays until the owners answer for its key. Otherwise the user would delete the item
    * on the screen, and be told that it does not exist.
    */
@@ -467,8 +467,8 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * Reads the keys of the spare copies, and sends again what the owners have lost. Returns a check
-   * that all reads are answered.
+   * Reads the keys of the retained writes, and sends again what the owners have lost. Returns a
+   * check that all reads are answered.
    */
   verifyDelivered(): () => boolean {
     this.#sender.verifySpareCopies()
@@ -501,7 +501,7 @@ export class Outbox implements Overlay, SendingOutbox {
     )
   }
 
-  /** The disk is full, and an unsent write matters more than a spare copy of a delivered one. */
+  /** The disk is full, and an unsent write matters more than a retained one that was delivered. */
   #giveUpSpareCopies(): readonly OutboxEntry[] {
     const spares: OutboxEntry[] = []
     for (const entry of this.entries.at.delivered.entries.values()) {

@@ -1,4 +1,7 @@
-/** Finds the own change of a write, and passes it on to the entry that replaces the write. */
+/**
+ * Computes a write's *own change*: the delta that its user made, without the edits of others that
+ * the value contains. When writes are coalesced, their deltas are squashed.
+ */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { keptChangeLeavesMax } from '../../../dynamo/core/limits.ts'

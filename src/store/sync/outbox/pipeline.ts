@@ -1,8 +1,9 @@
 /**
- * Sends the writes of later places without waiting for the answers to earlier ones. They all go to
- * one coordinator, which begins each when those before it are acknowledged
- * (`dynamo/protocol/requests/put-turns.ts`). So a backlog keeps its order without a round trip for each
- * place. Where no such coordinator is found, entries wait for their places.
+ * Request pipelining: sends the writes of higher ranks (`send-order.ts`) without waiting for the
+ * answers to lower ones. They all go to one coordinator, which begins each write when those before
+ * it are acknowledged (`dynamo/protocol/requests/put-turns.ts`). So a backlog keeps its order
+ * without a round trip for each rank. Where no such coordinator is found, each rank waits for the
+ * one before it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -15,12 +16,13 @@ import type { SendOrder } from './send-order.ts'
 export interface Flight {
   readonly entry: OutboxEntry
   readonly via: PeerId
+  /** The sequence number of its put, under the name that it has on the wire. */
   readonly turn: string
-  /** The flights that must be acknowledged first. Empty for an entry whose place has come. */
+  /** The flights that must be acknowledged first. Empty for an entry of the lowest waiting rank. */
   after: readonly Flight[]
   /** Resolves when its put has left, or never will. The flights behind it must not leave before. */
   readonly left: PromiseWithResolvers<void>
-  /** The first place in which a flight comes after it. Later places need not name it. */
+  /** The lowest rank in which a flight comes after it. Higher ranks need not name it. */
   followedFrom: number
 }
 
@@ -39,7 +41,7 @@ export class Pipeline {
     this.#order = order
   }
 
-  /** The entries up to this place may be sent, or offered to {@link join}. */
+  /** The entries up to this rank may be sent, or offered to {@link join}. */
   get lastPlace(): number {
     const isOpen = !this.#isBroken && this.#flights.size < this.#flightsMax
     return isOpen ? this.#order.firstUnsentPlace : this.#order.firstPlace
@@ -90,7 +92,9 @@ export class Pipeline {
     return coordinators.toSorted((a, b) => listsOf(b) - listsOf(a))[0]
   }
 
-  /** They begin at random, because a coordinator may still remember those of the last run. */
+  /**
+   * The numbers begin at random, because a coordinator may still remember those of the last run.
+   */
   #nextTurn(): string {
     this.#lastTurn ??= Number.parseInt(toHex(this.#parts.random.bytes(6)), 16)
     return (++this.#lastTurn).toString(16).padStart(16, '0')

@@ -1,6 +1,7 @@
 /**
- * The dots of writes that no owner has yet. Only a coordinator mints real dots, but the local view
- * shows such a write as a sibling, and a sibling needs one.
+ * Provisional dots, which are placeholders for the dots of writes that no owner has yet. Only a
+ * coordinator mints real dots, but the local view shows such a write as a sibling, and a sibling
+ * needs one.
  *
  * A provisional dot follows from the write's request id, and belongs to the replica 0, which no
  * peer is. It travels in the contexts that callers get. When one of them comes back, the outbox

@@ -1,7 +1,8 @@
 /**
- * What a device does before it gives up a write that the app's model has rejected. The server has
- * judged all that is new to it in the value. That may be more than the user's own change: edits of
- * others that a restore has lost, or fields that a `put` has only restated (`README.md`, "Rebasing").
+ * Rebases a write that the app's model has rejected onto the owners' value, and retries it. The
+ * server validates everything in the value that is new to it. That may be more than the user's own
+ * change: edits of others that a restore has lost, or fields that a `put` has only restated
+ * (`README.md`, "Rebasing").
  */
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { seenWritesMax, valueBytesMax } from '../../../dynamo/core/limits.ts'
@@ -140,7 +141,7 @@ export class Rebasing {
     const { change, formerDot, value, request } = entry
     if (change === undefined || value === undefined || removals.size === 0) return
     const rest = this.#steps.maker.withFreshRequestId(entry)
-    // The note on its counts must keep the name of the first request.
+    // The metadata of its counts must keep the name of the first request.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
     rest.place = this.#steps.entries.at.waiting.order.placeFor([entry.key])

@@ -1,6 +1,6 @@
 /**
- * Entries of the outbox as applications see them, and what the outbox tells an application's
- * author. All of it can cross to another tab.
+ * The public form of unsent and refused writes, and the error messages of the outbox. All of it is
+ * plain data, so it can be sent to another tab.
  */
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../../dynamo/core/errors.ts'

@@ -1,6 +1,4 @@
-/**
- * Turns the news of refusals, which may come from another tab, into what `peer.refused()` shows.
- */
+/** Builds the live value of `peer.refused()` from updates, which may come from another tab. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { RefusedWrite } from '../../api/sync.ts'
 import { live, type Live } from '../../support/live.ts'

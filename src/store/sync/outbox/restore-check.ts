@@ -1,7 +1,7 @@
 /**
- * What a device does when it learns that the servers were put back to a backup. It verifies all its
- * spare copies, whether or not a screen shows them, and then asks the journal what is lost. `README.md` has
- * the steps, under "After a restore".
+ * A device's recovery after the servers were restored from a backup. It verifies all its retained
+ * writes, whether or not a screen shows them, and then asks the journal what is lost. `README.md`
+ * has the steps, under "After a restore".
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -86,7 +86,9 @@ export class RestoreCheck {
     this.#wake?.()
   }
 
-  /** True for a spare copy that was acknowledged between the backup and the unchecked restore. */
+  /**
+   * True for a retained write that was acknowledged between the backup and the unchecked restore.
+   */
   mayHaveTaken({ receipt }: OutboxEntry): boolean {
     const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
     if (backupAtMs === 0 || receipt?.isSpareCopy !== true) return false

@@ -1,4 +1,7 @@
-/** How long, and how many, delivered writes stay in the outbox. */
+/**
+ * The retention policy for delivered writes: how long they stay in the outbox, and how many. A
+ * device retains them so that it can send them again if the owners lose them.
+ */
 import {
   keptWriteBytesMax,
   keptWritesMax,
@@ -20,8 +23,7 @@ const recentMs = tombstoneGraceMsMin / 2
 const streamLagMs = 10_000
 
 /**
- * Notes when a write was acknowledged. Only a spare copy needs the times that hold over a
- * reload.
+ * Records when a write was acknowledged. Only a retained write needs times that survive a reload.
  */
 export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void {
   receipt.monotonicMs = clock.monotonicMs()
@@ -51,20 +53,20 @@ export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: Outbo
 }
 
 /**
- * True for a spare copy that stays when it is too old to show. Last night's backup may be a day old,
- * and a server tells its clients which of their writes a restore may have taken.
+ * True for a retained write that stays when it is too old to show. Last night's backup may be a day
+ * old, and a server tells its clients which of their writes a restore may have taken.
  */
 export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
   return protocol.isClient && receipt?.isSpareCopy === true && !receipt.isUnreadRepetition
 }
 
-/** True if such a copy is so young that the server's backup stream may still lack the write. */
+/** True if a retained write is so young that the server's continuous backup may still lack it. */
 export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
   return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isDependent
 }
 
-/** True if such a copy is older than any backup that should be restored. */
+/** True if a retained write is older than any backup that should be restored. */
 export function isOutlived(parts: Parts, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
   return ageMs >= spareCopyMsMin && mayHaveBeenReaped(parts, entry)

@@ -1,4 +1,6 @@
-/** Answers a call whose write the outbox has taken already, so that the write counts once. */
+/**
+ * Idempotent retries: answers a call whose write the outbox has already, so that it counts once.
+ */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { seenWritesMax } from '../../../dynamo/core/limits.ts'
 import { nothingSeen, type WholeRecord } from '../../../dynamo/core/versions/record.ts'

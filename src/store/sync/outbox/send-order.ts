@@ -1,11 +1,12 @@
 /**
- * Keeps awaited writes in their order. An app adds 300 lines to an order, awaits each, and then
- * marks the order as complete. Offline those calls resolve long before their writes are sent, and
- * the mark must still not arrive first.
+ * Preserves the program order of awaited writes. An app adds 300 lines to an invoice, awaits each,
+ * and then marks the invoice as complete. Offline those calls resolve long before their writes are
+ * sent, and the mark must still not arrive first.
  *
- * So every entry has a *place*, which is a number. Entries of one place travel side by side, and
- * only after all entries of earlier places. A write takes a new place if a call for another
- * list has resolved in the last one. The lines share a place, and the mark has the next.
+ * So every entry has a *rank*, which is a sequence number that several entries may share. Entries
+ * of one rank are sent concurrently, and only after all entries of lower ranks. A write gets a new
+ * rank if a call for another list has resolved in the last one. The lines share a rank, and the
+ * mark has the next.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
@@ -13,7 +14,7 @@ import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { OutboxEntry } from './entry.ts'
 
-/** How long the writes of a list may go on failing before later places stop waiting for them. */
+/** How long the writes of a list may go on failing before higher ranks stop waiting for them. */
 const failingMsMax = 5000
 
 /** The list of a key, by {@link toMapKey}. All keys of one part count as one list. */
@@ -25,10 +26,10 @@ export function listOf(key: Uint8Array): string {
 /** So many lists are looked at to choose a coordinator. */
 const sampledListsMax = 8
 
-/** The places of some entries. */
+/** A multiset of ranks, which knows its lowest. */
 class Places {
   readonly #counts = new Counts<number>()
-  /** Behind the first, there may be some that have no entry any more. */
+  /** Deletion is lazy: behind the first rank, there may be some that have no entry any more. */
   readonly #queue = new DeadlineQueue<number>()
 
   get first(): number {
@@ -53,23 +54,23 @@ class Places {
 
 export class SendOrder {
   #lastPlace = 1
-  /** The lists for which a call of the last place has resolved. Two tell as much as all. */
+  /** The lists for which a call of the last rank has resolved. Two tell as much as all. */
   #resolvedLists: readonly string[] = []
-  /** The waiting entries that hold later places back, by their list. */
+  /** The waiting entries that block higher ranks, by their list. */
   readonly #holding = new Map<string, Set<OutboxEntry>>()
   readonly #places = new Places()
-  /** Those of them that are in the pipeline, and the places of the others. */
+  /** Those of them that are in the pipeline, and the ranks of the others. */
   readonly #sent = new Set<OutboxEntry>()
   readonly #unsentPlaces = new Places()
   /** Since when the writes of a list have failed, without a success in between. */
   readonly #failingSinceMs = new Map<string, number>()
 
-  /** The entries up to this place may be sent. */
+  /** The entries up to this rank may be sent. */
   get firstPlace(): number {
     return this.#places.first
   }
 
-  /** All entries before this place are in the pipeline (`pipeline.ts`). */
+  /** All entries below this rank are in the pipeline (`pipeline.ts`). */
   get firstUnsentPlace(): number {
     return this.#unsentPlaces.first
   }
@@ -86,7 +87,7 @@ export class SendOrder {
     return keys
   }
 
-  /** The place for writes of these keys that are made now. */
+  /** The rank for writes of these keys that are made now. */
   placeFor(keys: readonly Uint8Array[]): number {
     const mustWait = this.#resolvedLists.some(list => keys.some(key => listOf(key) !== list))
     return mustWait ? this.newPlace() : this.#lastPlace
@@ -130,7 +131,7 @@ export class SendOrder {
     if (this.#sent.delete(entry)) this.#unsentPlaces.add(entry)
   }
 
-  /** The entry holds no other back any more. If it still waits, it keeps its own place. */
+  /** The entry blocks no other any more. If it still waits, it keeps its own rank. */
   delete(entry: OutboxEntry): void {
     const list = listOf(entry.key)
     const holding = this.#holding.get(list)

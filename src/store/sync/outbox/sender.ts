@@ -1,9 +1,11 @@
 /**
- * Sends the entries of the outbox as ordinary puts, and *verifies* those that may not be safe: it
- * reads their keys, to see whether the owners have them.
+ * Sends the entries of the outbox as ordinary puts, with retries and exponential backoff. It also
+ * *verifies* entries that may not be safe: it reads their keys, to see whether the owners have
+ * them.
  *
- * Each key has one request under way, so its entries arrive in order. Different keys go side by
- * side as far as their places allow (`send-order.ts`), and a key that fails waits by itself.
+ * Each key has one request in flight, so its entries arrive in order. Different keys are sent
+ * concurrently as far as their ranks allow (`send-order.ts`), and a key that fails backs off by
+ * itself.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -33,7 +35,7 @@ import { UploadWindow } from './upload-window.ts'
  * full.
  */
 const backoff = { firstMs: 250, longestMs: 15_000 } as const
-/** The longest time between two looks at the rates of the ticket. */
+/** The longest time between two checks of the ticket's rate limits. */
 const slowingMsMax = 2000
 /** The slowest link that a large value is given time for, at its first attempt and at any. */
 const bytesPerMsMin = { first: 16, ever: 2 } as const
@@ -111,9 +113,11 @@ export class Sender {
   readonly #backlog = new Queue()
   /** Urgent keys whose large writes wait for room in the window. */
   readonly #bulky = new Queue()
-  /** Keys whose entries wait for earlier places, by their own place. */
+  /** Keys whose entries wait for lower ranks, by their own rank. */
   #early = new DeadlineQueue<string>()
-  /** Those of them that the pipeline has not taken. They wait for the earlier places' answers. */
+  /**
+   * Those of them that the pipeline has not taken. They wait for the answers to the lower ranks.
+   */
   #passedOver = new DeadlineQueue<string>()
   readonly #order: SendOrder
   readonly #pipeline: Pipeline
@@ -145,7 +149,8 @@ export class Sender {
   wake(name: string, isUrgent: boolean): void {
     // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
     if (!this.#parts.connectivity.isReaching) return
-    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    const queue = isUrgent ? this.#urgent : this.#backlog
+    queue.push(name)
     this.#startRequests()
   }
 
@@ -160,8 +165,8 @@ export class Sender {
   }
 
   /**
-   * Asks the owners now whether they still have the writes of the spare copies. The latest go
-   * first, because a rollback loses those.
+   * Asks the owners now whether they still have the retained writes. The latest go first, because a
+   * rollback loses those.
    */
   verifySpareCopies(): void {
     for (const entry of this.#outbox.entries.at.delivered.entries.values())
@@ -208,10 +213,11 @@ export class Sender {
   /** `next` is the entry of the key that is to be sent or verified. */
   #enqueue(name: string, next: OutboxEntry | undefined): void {
     const isUrgent = next !== undefined && this.#outbox.callersOptions(next) !== undefined
-    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    const queue = isUrgent ? this.#urgent : this.#backlog
+    queue.push(name)
   }
 
-  /** Takes up the keys whose place has come. */
+  /** Enqueues the keys whose rank is due. */
   #enqueueDue(): void {
     this.#enqueueUpTo(this.#passedOver, this.#order.firstPlace)
     this.#enqueueUpTo(this.#early, this.#pipeline.lastPlace)
@@ -237,8 +243,8 @@ export class Sender {
     }
     if (place > this.#order.firstPlace) return false
     if (!entries.awaitsPuts(entry)) return false
-    // Its place has come before its puts are acknowledged, so their owners keep failing. Like those
-    // puts, this key then holds no other back.
+    // Its rank is due before its puts are acknowledged, so their owners keep failing. Like those
+    // puts, this key then blocks no other.
     for (const each of entries.of(name)) this.#order.delete(each)
     this.#pause(name)
     return true
@@ -266,7 +272,7 @@ export class Sender {
     }
   }
 
-  /** An entry whose place has not come yet goes through the pipeline, or waits on. */
+  /** An entry whose rank is not due yet goes through the pipeline, or waits on. */
   #begin(entry: OutboxEntry): void {
     const isWaiting = entry.stage === 'waiting'
     const mayJoin =
@@ -278,8 +284,8 @@ export class Sender {
   }
 
   /**
-   * The rates of the ticket are used up. Callers do not wait for that: their writes are safe on
-   * this device.
+   * The ticket's rate limit is reached. Callers do not wait for that: their writes are safe on this
+   * device.
    */
   #slowDown(waitMs: number): void {
     // A new ticket may allow more, so a long wait is looked at again.
@@ -376,7 +382,8 @@ export class Sender {
       return true
     }
     entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
-    // The fault may be that of a write before it. It is judged when it is sent in its own place.
+    // An earlier write of the pipeline may have caused the failure. This one is sent again when its
+    // own rank is due, and only that answer counts.
     if (before.length > 0) return true
     return status === 'rejected' ? this.#rejected(entry, outcome) : this.#failed(entry, outcome)
   }
@@ -453,7 +460,7 @@ export class Sender {
   /** True if the owners' refusal is probably out of date soon, so that the write is sent again. */
   #mayRefusalPass(entry: OutboxEntry, reason: RefusalReason): boolean {
     const failures = this.#failures.get(entry.name) ?? 0
-    // The ticket here has the grant, so the owners have probably judged by an earlier one. They
+    // The ticket here has the grant, so the owners have probably checked an earlier ticket. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
     if (reason === 'rejected') return this.#parts.tickets?.hasNewLabels === true

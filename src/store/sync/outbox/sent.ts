@@ -1,4 +1,7 @@
-/** Waits for the writes that are in the outbox now, in whatever version they are sent. */
+/**
+ * `peer.sent()`: waits until the writes that are in the outbox now have been sent, either
+ * themselves or coalesced into later writes.
+ */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -8,7 +11,9 @@ import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
 import { checkOfSent } from './unsent-entries.ts'
 
-/** The outbox has news when it is empty. While a user types or a write is held, it is not. */
+/**
+ * The outbox notifies only when it is empty. While a user types or a write is held, it is polled.
+ */
 const lookEveryMs = 250
 /**
  * How long a connected device waits for writes that wait for a part of the app's own. The caller

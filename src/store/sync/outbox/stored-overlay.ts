@@ -1,4 +1,4 @@
-/** The outbox as its rows have it, for a page that reads before any tab runs the peer. */
+/** A read-only view of the stored outbox, for a page that reads before any tab runs the peer. */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { OwnWrites } from '../local/overlay.ts'
@@ -7,7 +7,7 @@ import type { RefusalReason } from './entry-state.ts'
 import { decodeEntry } from './entry-row.ts'
 
 /**
- * Delivered writes are shown too, because a page may end before it has stored their kept copies.
+ * Delivered writes are shown too, because a page may end before it has stored their cached copies.
  * One from more than half a grace period ago may have been deleted and reaped, and is not shown.
  */
 export async function storedOverlay(

@@ -12,8 +12,8 @@ import type { CheckedScope } from '../../engine/input/call-input.ts'
 export const wholePeer = '*'
 
 /**
- * What has changed among the states of all scopes. The first news name every scope whose state is
- * not `rest`.
+ * What has changed among the states of all scopes. The first update names every scope whose state
+ * is not `rest`.
  */
 export interface SyncNews {
   /** The state of every scope that has none of its own. */

@@ -1,6 +1,6 @@
 /**
- * The live values of `peer.sync()`. They only look: a write travels the same way whether or not
- * anybody asks.
+ * Derives the live values of `peer.sync()` from the outbox and the calls in flight. They only
+ * observe: a write is sent the same way whether or not anybody subscribes.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentNamed, documentOf } from '../../../dynamo/core/document-log.ts'
@@ -80,7 +80,7 @@ export class SyncStates {
   readonly #subscribers = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
   /** The following tabs. */
-  readonly #followers = new Set<(news: SyncNews) => void>()
+  readonly #followers = new Set<(update: SyncNews) => void>()
   #sentToFollowers: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
     rest: 'saving',
     states: new Map()
@@ -113,7 +113,7 @@ export class SyncStates {
    * Tells a following tab the states of all scopes, and then each change. Returns a function that
    * unsubscribes.
    */
-  follow(tell: (news: SyncNews) => void): () => void {
+  follow(tell: (update: SyncNews) => void): () => void {
     this.#sendChanges()
     this.#followers.add(tell)
     tell({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
@@ -122,7 +122,8 @@ export class SyncStates {
   }
 
   /**
-   * Calls `listener` now, and whenever the outbox has news. Returns a function that unsubscribes.
+   * Calls `listener` now, and whenever the outbox has changed. Returns a function that
+   * unsubscribes.
    */
   onNews(listener: () => void): () => void {
     this.#listeners.add(listener)
@@ -183,7 +184,10 @@ export class SyncStates {
 
   /** Like {@link began}, for the keys of a batch. A following tab gets one message. */
   beganAll(keys: readonly Uint8Array[]): readonly number[] {
-    const calls = keys.map(key => (this.#saving.set(++this.#calls, key), this.#calls))
+    const calls = keys.map(key => {
+      this.#saving.set(++this.#calls, key)
+      return this.#calls
+    })
     if (this.#failed.size + this.#followers.size + this.#subscribers.size === 0) return calls
     const scopes = new Set(keys.flatMap(key => scopesOf({ key })))
     for (const scope of scopes) this.#failed.take(scope)

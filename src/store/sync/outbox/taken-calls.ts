@@ -1,7 +1,7 @@
 /**
- * Which write calls of its tabs this peer has taken. A tab that has missed an answer repeats the
- * call, and one rule decides: a repeated call is not made again if it was taken, or if a later call
- * of its tab was taken that overwrites the key.
+ * A deduplication table for the write calls of this peer's tabs. A tab that has missed an answer
+ * repeats the call, and one rule decides: a repeated call is not made again if it was taken, or if
+ * a later call of its tab was taken that overwrites the key.
  *
  * Each call has a *mark*, which is stored in the commit of its write. So the next leading tab knows
  * of the call exactly if it has the write. `../../peer/tabs/README.md` says why one number for each tab, or

@@ -1,5 +1,6 @@
 /**
- * The bytes of writes that the outbox may have under way: about what the link delivers in a second.
+ * A congestion window for the outbox. It limits the bytes in flight to about what the link delivers
+ * in a second.
  *
  * More would only wait in front of a slow link. There they would time out, and be sent again while
  * the first copies are still waiting.

@@ -36,7 +36,7 @@ import {
 } from './update.ts'
 import type { WriteParts, Writes } from './write.ts'
 
-/** One key of a batch. It is read with this `patience`, unless its write has a context. */
+/** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
   | { readonly key: Uint8Array; readonly patience: Patience }
   | { readonly key: Uint8Array; readonly context: ContextToken }
@@ -67,7 +67,9 @@ export class Batches {
     this.#writes = writes
   }
 
-  /** Runs in the turns of all its keys. On a device, `endTurns` is called once it has entered. */
+  /**
+   * Runs with the locks of all its keys. A device releases them once the batch is in the outbox.
+   */
   async run(
     call: BatchCall,
     request: CheckedRequestOptions,

@@ -1,12 +1,13 @@
 /**
- * What an edit is made to.
+ * Chooses the base value of a read-modify-write: the local view, or a fresh read of the owners.
  *
  * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network
  * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
  * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
  *
- * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one
- * of those is on the screen already, it *hurries* the edits before it, and they take the view.
+ * A write holds the lock of its key, so one that waits keeps those behind it off the disk too. If
+ * one of those is on the screen already, it *hurries* the edits before it: they stop waiting, and
+ * take the view.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
@@ -44,8 +45,8 @@ export class EditBasis {
   readonly #view: LocalView
   readonly #outbox: Outbox
   /**
-   * By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it
-   * is.
+   * By key: the writes that hurry it, and the function that ends the wait of the edit that holds
+   * its lock.
    */
   readonly #hurrying = new Counts<string>()
   readonly #waits = new Map<string, () => void>()
@@ -87,7 +88,7 @@ export class EditBasis {
   }
 
   /**
-   * A batch keeps the turns of all its keys until it has read them all. So a write that hurries one
+   * A batch holds the locks of all its keys until it has read them all. So a write that hurries one
    * of them hurries them all, until the returned function is called.
    */
   hurriedTogether(keys: readonly Uint8Array[]): () => void {
@@ -321,10 +322,8 @@ export class EditBasis {
   async #readView(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
     const found = await this.#view.find(key)
     const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}
-    const [status, n] = [
-      found === undefined ? 'quorum' : 'ok',
-      this.#run.protocol.owners(key).length
-    ] as const
+    const status = found === undefined ? 'quorum' : 'ok'
+    const n = this.#run.protocol.owners(key).length
     return {
       kind: 'get',
       status,

@@ -29,8 +29,8 @@ type ReadParts = Pick<
 export interface Reading extends GetOutcome {
   readonly from: 'owners' | 'kept'
   /**
-   * The owners' answer, or the kept copy of an earlier one. `record` is what callers see, with own
-   * writes on top.
+   * The owners' answer, or the cached copy of an earlier one. `record` is what callers see, with
+   * own writes on top.
    */
   readonly confirmed: WholeRecord
 }

@@ -230,11 +230,10 @@ function quorumMessage(
     acknowledged.length < w
       ? `${counted(acknowledged.length, 'peer')} stored it in time`
       : 'not all that had to confirm it did so in time'
-  const advice = isLeaving
-    ? 'This peer is leaving, so it keeps no write to send later. Write through another peer.'
-    : w > 1
-      ? 'Try again, or write with a smaller w.'
-      : 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
+  let advice = 'Try again. A peer of weight 0 stores nothing itself, so it cannot write offline.'
+  if (isLeaving)
+    advice = 'This peer is leaving, so it keeps no write to send later. Write through another peer.'
+  else if (w > 1) advice = 'Try again, or write with a smaller w.'
   return (
     `This write needs ${counted(w, 'peer')} to store it (W), and ${stored}: ${known}. ` +
     `${advice} members() shows who is away; evict who will not come back.`

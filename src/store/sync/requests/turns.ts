@@ -1,24 +1,28 @@
 /**
- * Serialises the updates of a key in call order, so that each reads what the previous one wrote.
- * Without that, a peer would conflict with itself whenever its user is quicker than the network.
+ * A lock for each key, granted in call order, so that each update reads what the previous one
+ * wrote. Without that, a peer would conflict with itself whenever its user is quicker than the
+ * network.
+ *
+ * Unlike with a `KeyedMutex`, a wait can time out, and the holder can release its lock early and
+ * acquire it again.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { aborted } from '../../engine/driver/calls.ts'
 
-/** Limits on the wait for a turn. */
+/** Limits on the wait for a lock. */
 export interface WaitLimits {
   readonly signal: AbortSignal | undefined
   /** `undefined` waits until all earlier updates have ended. */
   readonly timeoutMs: number | undefined
 }
 
-/** The right to write a key. It ends with the action at the latest. */
+/** The right to write a key. It is released when the action ends, at the latest. */
 export interface Turn {
   /** Lets the next action begin. */
   readonly end: () => void
-  /** Waits for a new turn if this one has ended. True if it had. */
+  /** Waits for the lock if it has been released. True if it had been. */
   takeAgain(): Promise<boolean>
 }
 
@@ -35,10 +39,10 @@ export class Turns {
   }
 
   /**
-   * Runs `action` once all earlier actions for the same key have ended their turns.
+   * Runs `action` once all earlier actions for the same key have released the lock.
    *
-   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the turn did not come in time; then `action`
-   * was not begun
+   * @throws `ERR_ABORTED`, or `ERR_OVERLOADED` when the wait has timed out; then `action` was not
+   * begun
    */
   async run<Result>(
     key: Uint8Array,
@@ -69,8 +73,8 @@ export class Turns {
   }
 
   /**
-   * Like {@link run}, with the turns of all these keys. It queues for all of them in one step, so
-   * two such calls never wait for each other. `action` gets the function that ends the turns.
+   * Like {@link run}, with the locks of all these keys. It queues for all of them in one step, so
+   * two such calls cannot deadlock. `action` gets the function that releases the locks.
    */
   async runAll<Result>(
     keys: readonly Uint8Array[],
@@ -114,7 +118,7 @@ export class Turns {
     return false
   }
 
-  /** Takes the turn of a key at once, or returns the wait for it. */
+  /** Acquires the lock of a key at once, or returns the wait for it. */
   #take(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
     const queue = this.#queues.get(mapKey)
     if (queue !== undefined) return this.#turn(queue, limits)

@@ -1,6 +1,6 @@
 /**
- * An update: read the key, let the caller decide on a value, write it, and merge what others wrote
- * meanwhile.
+ * An update is a read-modify-write: read the key, let the caller decide on a value, write it, and
+ * merge what others wrote meanwhile.
  *
  * The caller gets a plan for the write and answers with the whole write. So a tab whose leader went
  * away can give the next one the same write again, and its update counts once.
@@ -54,7 +54,7 @@ interface WritePlan extends Provenance {
 export interface UpdateRound {
   readonly siblings: readonly SiblingInfo[]
   readonly plan: WritePlan
-  /** True if the siblings are from a kept copy. */
+  /** True if the siblings are from a cached copy. */
   readonly isKept?: boolean
   /**
    * The owners have not answered yet. The write of this round is only stored, in case the page ends
@@ -127,7 +127,7 @@ export class Updates {
   }
 
   /**
-   * Runs in the key's turn. On a device, the turn ends as soon as the write is in the outbox, so
+   * Runs under the key's lock. A device releases the lock as soon as the write is in the outbox, so
    * typing does not wait for round trips.
    */
   async run(
@@ -198,8 +198,8 @@ export class Updates {
   }
 
   /**
-   * Keeps an edit that is on the screen on the disk while it waits for its turn and for the owners.
-   * The returned function ends that.
+   * Stores a draft of an edit that is on the screen, while the edit waits for its lock and for the
+   * owners. The returned function drops the draft.
    */
   draftShown(key: Uint8Array, shown: ShownEdit, request: CheckedRequestOptions): () => void {
     return this.#basis.draftShown(key, request, shown.base, ({ record }) => {
@@ -390,8 +390,9 @@ export class Updates {
   }
 
   /**
-   * The write of an edit whose tab was closed before its turn came. Only that tab had the function
-   * that merges. So the values that it had not seen stay beside the edit, and readers merge them.
+   * The write of an edit whose tab was closed before the edit got its lock. Only that tab had the
+   * function that merges. So the values that it had not seen stay beside the edit, and readers
+   * merge them.
    */
   #asShown(
     { value, base, expiresAtMs }: ShownEdit,
@@ -456,7 +457,7 @@ export class Updates {
   }
 }
 
-/** Only a write that the servers judge may need a rebase. */
+/** Only a write that the servers validate may need a rebase. */
 export function baseOf({ tickets }: Run, siblings: Provenance['base']): Provenance['base'] {
   if (tickets?.isChecked !== true) return undefined
   return siblings?.map(({ value, expiresAt }) => ({ value, expiresAt }))

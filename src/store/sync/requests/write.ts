@@ -125,8 +125,8 @@ export class Writes {
   }
 
   /**
-   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs in the
-   * key's turn, and ends that if there is an answer.
+   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs under
+   * the key's lock, and releases the lock if there is an answer.
    */
   async repeated(
     key: Uint8Array,
@@ -156,11 +156,8 @@ export class Writes {
     origin = plain
   ): Promise<DeleteResult> {
     // With a context, the read only tells whether there is anything to delete.
-    const read = this.#basis.read(
-      key,
-      request,
-      request.isMade === true ? 'never' : hasNoContext || request.force ? 'always' : 'if-online'
-    )
+    const waitPolicy = hasNoContext || request.force ? 'always' : 'if-online'
+    const read = this.#basis.read(key, request, request.isMade === true ? 'never' : waitPolicy)
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners'
@@ -202,7 +199,7 @@ export class Writes {
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    // A value that is overdue in a kept copy comes back if another user has renewed it.
+    // A value that is overdue in a cached copy comes back if another user has renewed it.
     const mayBeRenewed =
       request.force &&
       from !== 'owners' &&

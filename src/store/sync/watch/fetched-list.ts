@@ -1,6 +1,6 @@
 /**
- * One list that must be there offline. It is a watch of the whole list that no screen reads, so it
- * is fetched, checked and kept current as every live list is.
+ * Prefetches one list that must be available offline. It is a watch of the whole list that no
+ * screen reads, so it is fetched, checked and kept current as every live list is.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'

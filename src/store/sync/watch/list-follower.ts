@@ -3,13 +3,13 @@
  *
  * A list that is wanted whole, or is small, is followed from its cursor. Its items and the cursor
  * are stored with each page, so a download goes on where it stopped, and after a reload only the
- * changes travel. The owner's check shows whether the copy here is right.
+ * changes travel. The owner's checksum shows whether the copy here is right.
  *
  * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
- * fill the windows, and changes of other items are passed over. No check covers a part of a list,
- * so the windows are read again whenever the feed has lost its owner. The exception is a window
- * that was not full yet, which on a bad link would never be: the feed goes on from its cursor, and
- * only the rest is read.
+ * fill the windows, and changes of other items are passed over. No checksum covers a part of a
+ * list, so the windows are read again whenever the feed has lost its owner. The exception is a
+ * window that was not full yet, which on a bad link would never be: the feed goes on from its
+ * cursor, and only the rest is read.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -38,8 +38,8 @@ import { isCutOff, type WatchedPeer } from './watched-peer.ts'
  */
 export const smallListMax = 1024
 /**
- * How long the checks may differ before the list is read again. It doubles for as long as that does
- * not help.
+ * How long the checksums may differ before the list is read again. It doubles for as long as that
+ * does not help.
  */
 const checkBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 /**
@@ -344,7 +344,8 @@ export class ListFollower implements WindowFeed {
     const { view } = peer
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
-    const spans = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
+    const spansOfWholeList = isInOrder ? [this.#all] : []
+    const spans = this.followsWholeList ? spansOfWholeList : watched.followed
     const isUnproven = this.#isUnproven(page.owner)
     const current = isUnproven ? [] : spans
     for (const [index, { key, record }] of page.items.entries()) {
@@ -423,7 +424,7 @@ export class ListFollower implements WindowFeed {
   }
 
   /**
-   * False while the owner's check differs from that of the copy here. If it keeps differing, the
+   * False while the owner's checksum differs from that of the copy here. If it keeps differing, the
    * list is read again.
    */
   #compareChecks(): boolean {

@@ -1,6 +1,6 @@
 /**
- * What the watch of a range sends to the tab that asked for it: changes, and never the whole list
- * again.
+ * The incremental updates that the watch of a range sends to its tab. A patch has only the changes,
+ * and never the whole list again.
  */
 import type { ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
@@ -73,7 +73,7 @@ export interface RangePatch {
   /** The names of the items that were deleted, or have left the window. */
   readonly removed: readonly string[]
   /**
-   * `undefined` while more pieces of the same change follow. Nothing of it is to be shown before
+   * `undefined` while more patches of the same change follow. Nothing of it is to be shown before
    * the last one.
    */
   readonly view: RangeState | undefined

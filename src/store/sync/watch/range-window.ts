@@ -1,7 +1,7 @@
 /**
- * One reader's range of a watched list. It notes which of its items have changed since the reader
- * last asked, and makes the next patch of those alone. So a slow reader has no queue, and a change
- * costs the same in a list of any length.
+ * One reader's window on a watched list. It keeps a dirty set of the items that have changed since
+ * the reader last asked, and makes the next patch of those alone. So a slow reader has no queue,
+ * and a change costs the same in a list of any length.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -60,7 +60,7 @@ export class RangeWindow {
   readonly #dirty = new Set<string>()
   /** The span that the reader sees; `undefined` before its first listing. */
   #visibleSpan: Span | undefined
-  /** The state in the last patch; `undefined` also between two pieces. */
+  /** The state in the last patch; `undefined` also between two patches of one change. */
   #state: RangeState | undefined
   #isCurrent = false
   /**

@@ -43,7 +43,7 @@ class MutableItem implements WatchedItem {
   learnedMs = 0
   sourceRecord: WholeRecord | undefined
   shown: WholeRecord = emptyRecord
-  /** What `sourceRecord` adds to the check. */
+  /** What `sourceRecord` adds to the checksum. */
   check = 0
   /** When it is queued to be looked at again. */
   reviewAtMs = Infinity
