@@ -40,7 +40,7 @@ export interface TestCluster {
   /** The one durable peer. Use it to put what a test begins with, and to see what has arrived. */
   readonly server: Peer
   /**
-   * Starts the peer of a device, which has an outbox and kept copies like a page with a ticket.
+   * Starts the peer of a device, which has an outbox and cached copies like a page with a ticket.
    * `cutNetwork(true)` takes it offline.
    *
    * @example const ada = await testing.device({ grants: [{ prefix: 'notes', read: true, write: true }] })

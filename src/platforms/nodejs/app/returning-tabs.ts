@@ -1,24 +1,25 @@
 /**
- * After a deploy all tabs come back at once, and each first asks for the list of peers. A busy server
- * gives each a time there at which to ask again. A tab with unsent work goes sooner.
+ * Staggers reconnects after a restart, against a thundering herd. After a deploy all tabs come back
+ * at once, and each first asks for the list of peers. A busy server answers with a time at which to
+ * ask again. A tab with unsent work goes sooner.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
-/** Later on, a stranger could hold tabs back by asking for the list. */
+/** Later on, anybody could delay tabs by asking for the list, which needs no login. */
 const afterStartMs = 300_000
 /** The app's own routes wait behind these. */
 const handshakesMax = 8
 /**
  * A handshake begins some round trips after its list, so their count alone would tell too late.
- * While tabs queue, more may ask at once, because the timers of their turns are not exact.
+ * While tabs queue, more may ask at once, because their retry timers are not exact.
  */
 const rush = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, fadeMs: 20 } as const
-/** The turns are further apart than `fadeMs`, so they are no rush themselves. */
+/** The retries are further apart than `fadeMs`, so they are no burst themselves. */
 const turnMs = { first: 1000, apart: 30, last: 30_000 } as const
 /**
- * While tabs queue, the process rests for `idleMs` between two of them. Node.js takes one new
- * connection in each round of its loop, so without a rest the app's own requests would pile up.
- * A process that never rests still takes a tab after `apartMsMax`.
+ * While tabs queue, the event loop must be idle for `idleMs` between two of them. Node.js accepts
+ * one new connection in each round of its loop, so otherwise the app's own requests would pile up.
+ * A process that is never idle still admits a tab after `apartMsMax`.
  */
 const rest = { idleMs: 10, apartMsMax: 250 } as const
 

@@ -1,4 +1,7 @@
-/** Gives a WebSocket of the app's own port to a peer, which applies its limits for strangers. */
+/**
+ * Gives a WebSocket of the app's own port to a peer, which applies its limits for unauthenticated
+ * connections.
+ */
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { HandedRequest } from '../../../adapters/libp2p/admission/handed-sockets.nodejs.ts'

@@ -1,6 +1,7 @@
 /**
- * Keeps the files of an app's folder in its stream. An upload is sent when it arrives. The app's own
- * files, and uploads that came another way, are found by looking through the folder.
+ * The continuous backup of the files in an app's folder. A user's upload is sent to the bucket when
+ * it arrives. Periodic scans of the folder find the app's own files, such as a SQLite database, and
+ * uploads that came another way.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -27,7 +28,9 @@ import { stillCopies } from './still-copies.ts'
 
 interface Known {
   readonly row: FileRow
-  /** Of an own file: what changes with each write, and when it was copied. */
+  /**
+   * Only for the app's own files: a text that changes with each write, and the time of the copy.
+   */
   readonly stamp?: string
   readonly copiedAtMs?: number
 }
@@ -35,9 +38,9 @@ interface Known {
 const uploads = `${appNames.uploads}/`
 const arrivals = `${uploads}.arrived/`
 const hourMs = 3_600_000
-/** With the default delay, an own file is looked at once a minute. */
+/** With the default delay, the app's own files are scanned once a minute. */
 const delaysPerLook = 40
-/** A larger file waits for further looks, so a busy database does not fill the bucket. */
+/** A larger file skips some scans, so a busy database does not fill the bucket. */
 const bytesPerLook = 2 ** 20
 const copiesAtOnce = 32
 /** With the default times, the files are listed every five minutes for each page of their listing. */
@@ -52,7 +55,7 @@ export class AppFiles implements StreamFiles {
   /** The last work on each upload, the oldest first. */
   readonly #sending = new Map<string, { readonly done: Promise<void>; readonly sinceMs: number }>()
   readonly #transfers = new Semaphore(8)
-  /** Looks and pruning take turns. */
+  /** Scans and pruning exclude each other. */
   readonly #looks = new Mutex()
   readonly #stopped = new AbortController()
   #bytes: FileBytes | undefined
@@ -83,7 +86,7 @@ export class AppFiles implements StreamFiles {
     return this.#rows()
   }
 
-  /** It is lazy, so a base has the files of the moment when it is written. */
+  /** It is lazy, so a snapshot has the files as of the time when it is written. */
   *#rows(): Iterable<Row> {
     for (const [name, { row }] of this.#known) yield [keyOfFile(name), toJson(row)]
   }
@@ -163,7 +166,8 @@ export class AppFiles implements StreamFiles {
       const pauseMs = this.#missedSinceMs === Infinity ? hourMs : retryMs * (2 ** failures - 1)
       if (performance.now() - uploadsAtMs < Math.min(pauseMs, hourMs)) continue
       await this.#look('uploads', () => this.#lookAtUploads())
-      ;[uploadsAtMs, failures] = [performance.now(), failures + 1]
+      uploadsAtMs = performance.now()
+      failures += 1
     }
   }
 
@@ -280,7 +284,8 @@ export class AppFiles implements StreamFiles {
       const row = await this.#sendCopy(copy)
       const sentLogs = new Map<string, Known>()
       for (const suffix of logs) sentLogs.set(suffix, { row: await this.#sendCopy(copy + suffix) })
-      // Nothing is awaited between these rows, so no moment has a database with another one's log.
+      // Nothing is awaited between these rows, so no restore point has a database with the log of
+      // another copy.
       this.#set(name, { row, stamp: stamps.get(name) ?? '', copiedAtMs: performance.now() })
       for (const suffix of logSuffixes) this.#set(name + suffix, sentLogs.get(suffix))
     }

@@ -1,4 +1,7 @@
-/** Deflate, and then AES-256-GCM of Node.js. A random salt gives each message a key of its own. */
+/**
+ * Compression and authenticated encryption for the backup: deflate, and then AES-256-GCM. A random
+ * salt gives each message a key of its own.
+ */
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
 import { deflateRaw, deflateRawSync, inflateRaw, inflateRawSync } from 'node:zlib'
@@ -6,7 +9,7 @@ import { SealedBucket, type Cipher } from '../../../store/backup/sealed-bucket.t
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 
 const [saltBytes, tagBytes] = [24, 16]
-/** No key is used twice. */
+/** A constant nonce is safe, because no key is used twice. */
 const nonce = new Uint8Array(12)
 /** Below this, handing the work to another thread costs more than doing it. */
 const atOnceBytes = 64 * 1024
@@ -24,7 +27,7 @@ function cipherOf(secret: string): Cipher {
     new Uint8Array(hkdfSync('sha256', secret, salt, 'dynamesh stream 1', 32))
   return {
     seal: async (name, bytes) => {
-      // Photos do not shrink.
+      // The object of an upload is `files/STREAM/u…`. Most uploads are photos, which do not shrink.
       const level = /^files\/\d+\/u/.test(name) ? 0 : 1
       const packed =
         bytes.length < atOnceBytes

@@ -1,4 +1,8 @@
-/** The bytes of files in a bucket. Each file is written once, in parts, under a name that its row has. */
+/**
+ * The chunk store for the contents of backed-up files. Each file is written to the bucket once, in
+ * immutable chunks of 4 MiB, under the id in its row. Chunks that no restore point needs are
+ * garbage-collected.
+ */
 import { open } from 'node:fs/promises'
 import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -37,7 +41,7 @@ async function opened(sealed: SealedBucket, name: string): Promise<Uint8Array | 
   return bytes && sealed.cipher.open(name, bytes)
 }
 
-/** By their paths in the app's folder. The blocks of the moment must have been read. */
+/** By their paths in the app's folder. The blocks of the restore point must have been read. */
 export function filesOf(sealed: SealedBucket, moment: Moment): ReadonlyMap<string, SavedFile> {
   const files = new Map<string, SavedFile>()
   for (const [key, { stream, value }] of moment.files) {
@@ -67,10 +71,10 @@ export class FileBytes {
   readonly #stream: number
   readonly #unusedName: string
   readonly #stored = new Set<string>()
-  /** Stored parts that a restore could not read. They are sent again, or pruned. */
+  /** Stored chunks that a restore could not read. They are sent again, or pruned. */
   readonly #unreadable = new Set<string>()
   #bucketNowMs = 0
-  /** Since when no file has needed each part. */
+  /** Since when no file has needed each chunk. */
   #unused = new Map<string, number>()
   /** That map as the bucket has it. */
   #savedUnused: Uint8Array | undefined
@@ -85,7 +89,7 @@ export class FileBytes {
     return this.#stored.size
   }
 
-  /** Learns what the bucket has. A part that is sent meanwhile may be missing from the listing. */
+  /** Learns what the bucket has. A chunk that is sent meanwhile may be missing from the listing. */
   async list(): Promise<void> {
     const gone = new Set(this.#stored)
     const objects = await this.#sealed.bucket.list(names.files(this.#stream))
@@ -115,7 +119,7 @@ export class FileBytes {
     return this.#stored.has(part) && !this.#unreadable.has(part)
   }
 
-  /** A clock that is behind must not make a part look as if it had been unused for long. */
+  /** A clock that is behind must not make a chunk look as if it had been unused for long. */
   get #nowMs(): number {
     return Math.max(Date.now(), this.#bucketNowMs)
   }
@@ -140,7 +144,7 @@ export class FileBytes {
     for (const part of partsOf(this.#stream, row)) this.#unused.set(part, this.#nowMs)
   }
 
-  /** Deletes the parts that were unused already at the oldest moment that can be restored. */
+  /** Deletes the chunks that were unused already at the oldest restore point. */
   async prune(rows: Iterable<FileRow>, oldestMs: number, bucketNowMs: number): Promise<void> {
     this.#bucketNowMs = bucketNowMs
     const spare = new Set(this.#stored)

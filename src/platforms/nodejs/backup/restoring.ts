@@ -1,4 +1,4 @@
-/** Brings a moment of the streams into the folder of an app, or into a new server. */
+/** Point-in-time restore from the continuous backup, into an app's folder or into a new server. */
 import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { createReadStream, existsSync } from 'node:fs'
 import { link, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
@@ -31,7 +31,7 @@ import { filesOf, type SavedFile } from './file-bytes.ts'
 import type { BackupStart } from './server-backup.ts'
 import { SpillingRows } from './spilling-rows.ts'
 
-/** A moment that has been found, and whose entries and files are yet to be read. */
+/** A restore point that has been found, and whose entries and files are yet to be read. */
 export class Found {
   readonly cluster: string
   readonly moment: Moment
@@ -44,7 +44,7 @@ export class Found {
     this.#reading = reading
   }
 
-  /** They are known once the moment's blocks have been read. */
+  /** The files are known once the blocks of the restore point have been read. */
   files(): ReadonlyMap<string, SavedFile> {
     return filesOf(this.#reading.sealed, this.moment)
   }
@@ -89,14 +89,14 @@ export class Found {
       // A sweep of old uploads goes by this time.
       await utimes(path, changedAtMs / 1000, changedAtMs / 1000)
     })
-    // Without its mark, a lost upload is sent again by its device.
+    // Without its arrival mark in `uploads/.arrived/`, a lost upload is sent again by its device.
     for (const name of lost)
       for (const path of [name, name.replace(/^uploads\//, '$&.arrived/')])
         await rm(join(draft, path), { force: true })
     for (const parent of parents) await syncFolder(parent)
   }
 
-  /** Logs how far the reading of this moment has come, for as long as `work` lasts. */
+  /** Logs the progress of the restore for as long as `work` lasts. */
   withProgress(warn: BackupStart['warn'], work: Promise<void>): Promise<void> {
     const { moment } = this
     const describe = (): string =>
@@ -143,7 +143,7 @@ export async function findMoment(
   return moment && new Found(cluster as string, moment, reading)
 }
 
-/** The last moment, once no other server writes. */
+/** The latest restore point, once no other server holds the backup lease. */
 async function lastMoment(start: BackupStart, cluster: string): Promise<Found | undefined> {
   const { backup, warn } = start
   const [sealed, clock, { location }] = [sealedBucketOf(backup), systemClock(), backup.bucket]
@@ -197,7 +197,7 @@ const inTheWayError = (file: string): StoreError =>
       'only after "await startServer", delete that file, and start again. Nothing was changed.'
   )
 
-/** Takes in the store that `unpack` has left. False if it is that of a backup file. */
+/** Imports the store that `unpack` has left. False if it is that of a backup file. */
 export async function takeInUnpacked(
   peer: Peer,
   { folder, backup }: { readonly folder: string; readonly backup: BackupSettings | undefined }

@@ -1,4 +1,4 @@
-/** The continuous backup of a server under Node.js: its stream, and an app's files. */
+/** Starts and stops the continuous backup of a server under Node.js, with an app's files. */
 import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
@@ -14,7 +14,7 @@ import { sealedBucketOf } from './cipher.ts'
 
 export interface BackupStart {
   readonly backup: BackupSettings
-  /** How long a server that still writes the stream gets to stop. */
+  /** How long to wait for another server to release the backup lease. */
   readonly waitMs: number
   readonly warn: (message: string) => void
 }
@@ -23,7 +23,7 @@ export interface BackupStart {
 export interface BackupAccess extends Pick<BackupSettings, 'filesVariables'> {
   readonly options: object
   readonly status: BackupStatus
-  /** The last piece that the server has sent. */
+  /** The last segment that the server has uploaded. */
   readonly sent: { readonly id: number; readonly last: number } | undefined
 }
 
@@ -36,7 +36,7 @@ export interface ServerBackup {
    * names the files' objects that it could not read.
    */
   access(damaged?: readonly string[]): Promise<BackupAccess>
-  /** Stops the peer too: after the files, which need its folder, and before the last piece. */
+  /** Stops the peer too: after the files, which need its folder, and before the last segment. */
   stop(): Promise<void>
 }
 
@@ -90,7 +90,10 @@ export async function startBackup(
   }
 }
 
-/** For a start without a backup. If the server had one, its next piece tells a restore of this gap. */
+/**
+ * For a start without a backup. If the server had one, its next segment tells a restore of this
+ * gap.
+ */
 export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): Promise<void> {
   const { storage } = runOf(peer)
   const note = await readNote(storage)
@@ -103,7 +106,10 @@ export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): 
   await writeNote(storage, { ...note, hasGap: true }).catch(() => undefined)
 }
 
-/** The lock of this very folder proves that the process before has ended. That of a copy does not. */
+/**
+ * Identifies this folder on this boot of this machine. Holding the lock of the same folder proves
+ * that the previous process has ended. The lock of a copy proves nothing.
+ */
 async function placeOf(folder: string): Promise<string> {
   const machine = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(hostname)
   const { dev, ino } = await stat(folder)

@@ -1,5 +1,5 @@
 /**
- * Copies an app's own files, each as it is at one moment.
+ * Consistent snapshots of an app's own files.
  *
  * Another process does that. If the app's process closed a file that SQLite has open, it would lose
  * SQLite's locks on it, and a second process could then damage the database.

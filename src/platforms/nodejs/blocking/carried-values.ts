@@ -1,6 +1,6 @@
 /**
- * Values on their way from one thread to the other. Plain data is copied, with its arrays, maps,
- * sets and bytes; all else stays where it is and travels as a reference.
+ * Marshals values between the two threads. Plain data is copied, with its arrays, maps, sets and
+ * bytes; all else stays where it is and travels as a reference.
  */
 import { types } from 'node:util'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'

@@ -1,6 +1,6 @@
 /**
- * Objects of another thread, as the script sees them: each member is read, called or assigned
- * there, while this thread waits.
+ * Proxies for the objects of another thread: each member is read, called or assigned there by a
+ * synchronous RPC.
  *
  * Functions that the script hands over stay here. They are called while it waits, and the other
  * thread waits for them; so they can look at anything and change anything, but nothing that takes
