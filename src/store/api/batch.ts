@@ -1,4 +1,4 @@
-/** Writes that belong together. */
+/** The public types of `peer.batch()`, for writes that belong together. */
 import type { Collection, CollectionReads } from './collections.ts'
 import type { ContextInput, KeyInput, ValueInput } from './keys.ts'
 import type { DeleteOptions, PutOptions, UpdateChange, WriteOptions } from './requests.ts'

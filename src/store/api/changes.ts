@@ -1,4 +1,4 @@
-/** Following the changes of a list, from a cursor that survives restarts. */
+/** The public types of a list's change feed, whose cursor survives restarts. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { RangeEntry } from './requests.ts'
 

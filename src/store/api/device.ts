@@ -9,10 +9,10 @@ export type BackupSource = Uint8Array | Blob | Iterable<Uint8Array> | AsyncItera
 export interface ImportOptions {
   /**
    * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`,
-   * and kept copies of values that old. They may have been deleted since, and their tombstones
+   * and cached copies of values that old. They may have been deleted since, and their tombstones
    * reaped. `'restore'` takes them, and so brings such values back. `'skip'` leaves them out.
    * Writes that the exporting peer had not delivered are never left out.
-   * @default an old backup is refused, and stale kept copies are skipped
+   * @default an old backup is refused, and stale cached copies are skipped
    */
   readonly stale?: 'restore' | 'skip' | undefined
   /** Ends the import early. What was merged until then stays. */
@@ -52,9 +52,9 @@ export interface ForgetResult {
 
 export interface DeviceCalls {
   /**
-   * Streams a backup of what this peer holds: replicas, deletes, unsent writes and kept copies. It
-   * has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key is
-   * saved as it is when it is read. Emits `backup:progress`.
+   * Streams a backup of what this peer holds: replicas, deletes, unsent writes and cached copies.
+   * It has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key
+   * is saved as it is when it is read. Emits `backup:progress`.
    *
    * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`
    *

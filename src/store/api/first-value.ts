@@ -1,4 +1,7 @@
-/** Which rendered rows a live value takes, and what it shows of them before it has read anything. */
+/**
+ * The initial value of a live query: which server-rendered rows it accepts, and what it shows of
+ * them before its first read.
+ */
 import { hooksOf } from '../extension/hooks.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

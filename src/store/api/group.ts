@@ -1,4 +1,6 @@
-/** What a page tells its user where no server keeps the data. */
+/**
+ * The public types of `peer.group()`: the state that a page shows where no server keeps the data.
+ */
 import type { Live } from '../support/live.ts'
 
 export interface GroupState {

@@ -84,7 +84,7 @@ export interface PeerOptions {
    */
   readonly w?: number | undefined
   /**
-   * Request timeout in milliseconds. On a device, a wait for the disk or for a turn counts from the
+   * Request timeout in milliseconds. On a device, a wait for the disk or in a queue counts from the
    * last progress, unless the call names its own `timeoutMs`.
    * @default 5000
    */
@@ -130,7 +130,8 @@ export interface PeerOptions {
     | undefined
   /**
    * Addresses or networks of your reverse proxies, e.g. `['127.0.0.1', '10.0.0.0/8']`. The limits
-   * for strangers then count the client that `X-Forwarded-For` names, and not the proxy.
+   * for unauthenticated peers then count the client that `X-Forwarded-For` names, and not the
+   * proxy.
    * @default none
    */
   readonly proxies?: readonly string[] | undefined
@@ -166,9 +167,9 @@ export interface PeerOptions {
    */
   readonly keysMax?: number | undefined
   /**
-   * Maximum bytes of kept copies: keys read or written through this peer that its replica does not
-   * hold, cached for offline reads. They count towards `storageBytesMax` and are evicted first. 0
-   * keeps nothing.
+   * Maximum bytes of cached copies: keys read or written through this peer that its replica does
+   * not hold, cached for offline reads. They count towards `storageBytesMax` and are evicted first.
+   * 0 keeps nothing.
    * @default 64 MiB; in a browser's database half of what the browser offers, up to 1 GiB
    */
   readonly keptBytesMax?: number | undefined

@@ -1,4 +1,4 @@
-/** Who is in a room. */
+/** The public types of presence: who is in a room. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Live } from '../support/live.ts'
 

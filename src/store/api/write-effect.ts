@@ -1,4 +1,4 @@
-/** What one write does to an entry of a collection. A model's check asks these questions. */
+/** The effect of one write on an entry of a collection. A model's check asks these questions. */
 import type { SiblingInfo } from './requests.ts'
 
 /** An entry as it is, and as a write would leave it. `after` has `written` too. */

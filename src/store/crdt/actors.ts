@@ -193,7 +193,7 @@ function isStillUsable(
   return rank >= 0 && rank < usable.newestActors
 }
 
-/** `undefined` for the actors of upgrades and of commit 817c4ac, which have plain random names. */
+/** `undefined` for the actors of upgrades and of release 0.1.0, which have plain random names. */
 export function originOf(actor: string): Origin | undefined {
   const [, device, time] = actorName.exec(actor) ?? []
   return device === undefined || time === undefined

@@ -1,7 +1,7 @@
 /**
- * Makes an edit that is repeated under its request id count once. Say that a worker adds 1, gets a
- * timeout, and repeats the request at owners that have not seen the first *attempt*. Both attempts
- * are stored, under two dots, and a plain merge would show 2.
+ * Idempotent edits: an edit that is retried under its request id counts once. Say that a worker
+ * adds 1, gets a timeout, and repeats the request at owners that have not seen the first *attempt*.
+ * Both attempts are stored, under two dots, and a plain merge would show 2.
  *
  * So a value has a note on each of its latest attempts: the request, the dot, and what it added to
  * each counter. An edit that finds its request there does nothing. Where a counter has several
@@ -70,7 +70,7 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 export function writtenBy(request: string, store: DotStore): DotStore {
   const notes = notesOf(store.root)
   if (request === '' || !notes.some(lacksRequest)) return store
-  // A page of commit 817c4ac passes on the note of the write before its own, also when it repeats a
+  // A page of release 0.1.0 passes on the note of the write before its own, also when it repeats a
   // request.
   if (hasAttempt(store, request))
     return withNotes(
@@ -185,7 +185,7 @@ function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotN
 
 /**
  * The count that undoes an addition. Its actor has the start time of the addition's actor, so the
- * two are retired together. Its counter is 0: a page of commit 817c4ac then rather drops it than
+ * two are retired together. Its counter is 0: a page of release 0.1.0 then rather drops it than
  * keeps it without the addition, and the next newer page makes it again.
  */
 function undoing({ actor, counter, amount }: AttemptAddition): Dotted {

@@ -1,7 +1,7 @@
 /**
- * What a stored value has beside the value that its type reads. A reader passes over a field that
- * it does not know, shows the fallback for a number in a text, and sees no times and no dots. A
- * check of a write must look at all of these.
+ * Inspects the raw CRDT state of a value, for validation: what it has beside the value that its
+ * type reads. A reader passes over a field that it does not know, shows the fallback for a number
+ * in a text, and sees no times and no dots. A check of a write must look at all of these.
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'

@@ -1,7 +1,7 @@
 /**
- * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain
- * values. A type turns the difference between the value read and the value written into dots
- * (`dot-store.ts`).
+ * State-based CRDTs, which are values that merge by themselves, after Riak's data types (Brown et
+ * al. 2014). Callers see plain values. A type turns the difference between the value read and the
+ * value written into dots (`dot-store.ts`).
  *
  * Each kind of type names its children with its own first character. So a field whose type changes
  * between versions is never misread.

@@ -21,8 +21,8 @@
  * | `@`     | a note at the root       | the latest edits, to find repeats (`attempts.ts`)    |
  * | `~`     | a note at the root       | the requests of earlier edits (`fingerprints.ts`)    |
  *
- * Commit 817c4ac knows no notes. It keeps them all the same, because it takes their values for
- * edits that it has not seen.
+ * A *note* is a metadata node, which callers never see. Release 0.1.0 knows no notes. It keeps them
+ * all the same, because it takes their values for edits that it has not seen.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'

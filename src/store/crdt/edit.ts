@@ -1,6 +1,6 @@
 /**
- * One put or update of a stored value: it gets a dot, its type writes it, and what it removed and
- * counted is noted.
+ * One put or update of a CRDT value. The edit gets a dot, its data type writes it, and what it
+ * removed and counted is recorded as metadata.
  */
 import type { DataType, Edit } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'

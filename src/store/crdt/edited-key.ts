@@ -11,7 +11,7 @@ export function editedKey(entry: DotNode, edit: Edit): DotNode {
 
 /**
  * Gives the registers of a map entry a new dot with their old time, also those that only a newer
- * client knows. A page of commit 817c4ac needs that to keep them through a concurrent removal of
+ * client knows. A page of release 0.1.0 needs that to keep them through a concurrent removal of
  * the entry. An upgrade's value stays too, so that the copy is known for its own.
  */
 export function renewed(node: DotNode, edit: Edit): DotNode {

@@ -1,6 +1,7 @@
 /**
- * Merges the stores of concurrent writes. Neither their order nor their grouping matters, and
- * neither does merging a store twice.
+ * The CRDT join, which merges the stores of concurrent writes. It is commutative, associative and
+ * idempotent: neither their order nor their grouping matters, and neither does merging a store
+ * twice.
  *
  * - An element of a set, or an edit of a map's entry, stays unless one of the stores has removed
  *   it.
@@ -43,7 +44,7 @@ type Upgraders = ReadonlyMap<string, number>
 const nothing: ReadonlyMap<string, number> = new Map()
 
 /**
- * Even a single store may need a merge. A page of commit 817c4ac may have written it, which merges
+ * Even a single store may need a merge. A page of release 0.1.0 may have written it, which merges
  * without regard to upgrades, retired actors and repeats.
  */
 export function mergeStores(given: readonly DotStore[]): DotStore {

@@ -126,7 +126,7 @@ export function withOriginal(store: DotStore, original?: DotStore): DotStore {
 }
 
 /**
- * A page of commit 817c4ac leaves several notes when it merges, and one of an earlier version when
+ * A page of release 0.1.0 leaves several notes when it merges, and one of an earlier version when
  * it upgrades.
  */
 export function originalsIn({ root, version }: DotStore): readonly DotStore[] {

@@ -1,4 +1,6 @@
-/** Tells whether an edit of an old copy would undo what others have done since. */
+/**
+ * Detects a lost update: whether an edit of a stale copy would undo what others have done since.
+ */
 import type { DotNode } from '../api/data-types.ts'
 import { childOf, emptyNode, isEntry, latest } from './dot-store.ts'
 import { isFieldOrKey } from './moves.ts'

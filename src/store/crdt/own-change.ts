@@ -1,5 +1,5 @@
 /**
- * What a device has changed itself in a value of a data type. A write carries the whole value, with
+ * The delta that a device has made itself to a CRDT value. A write carries the whole value, with
  * the edits of all others. Its *own change* names the leaves that are the writer's doing, so that
  * they can be rebased onto another value (`store-rebase.ts`). Neither step needs the app's types.
  */

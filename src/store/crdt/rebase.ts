@@ -1,4 +1,6 @@
-/** Carries an edit of a plain value over to a newer value, by the rules of its data type. */
+/**
+ * A three-way merge of plain values: rebases an edit onto a newer value, by its data type's rules.
+ */
 import type { DataType } from '../api/data-types.ts'
 import type { DotStore } from './dot-store.ts'
 import { edited } from './edit.ts'

@@ -1,6 +1,7 @@
 /**
- * Most removals need no note: if a store has seen a dot and does not have it, it was removed. This
- * file has the notes for the two cases in which that is not enough.
+ * Tombstones inside a CRDT value. Most removals need no note: if a store has seen a dot and does
+ * not have it, it was removed. This file has the notes for the two cases in which that is not
+ * enough.
  *
  * - Ann removes a key of a map, while Bob adds a tag to the set under that key. Bob's edit wins,
  *   and the set must keep the tags that he saw, although Ann's store has seen them and lacks them.
@@ -26,7 +27,7 @@ import {
 type Upgraders = Edit['upgraders']
 
 /**
- * The dot with which an edit keeps an entry alive. Its time is 1 if a page of commit 817c4ac, which
+ * The dot with which an edit keeps an entry alive. Its time is 1 if a page of release 0.1.0, which
  * notes nothing, has ever edited it.
  */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {

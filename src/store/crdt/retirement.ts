@@ -1,7 +1,7 @@
 /**
- * Keeps the number of actors in a value bounded. Each start of a device begins a new actor
- * (`actors.ts`), so a script that counts once a minute would fill its value in days. A device
- * therefore *retires* its old actors.
+ * Garbage collection of actors, which keeps their number in a value bounded. Each start of a device
+ * begins a new actor (`actors.ts`), so a script that counts once a minute would fill its value in
+ * days. A device therefore *retires* its old actors.
  *
  * Their counts become one sum under the device's own name. In `seen`, that name has the time at
  * which the last of them began, and it stands for all actors of the device that began until then.
@@ -99,7 +99,7 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
 }
 
 /**
- * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an
+ * A page of release 0.1.0 knows nothing of retirement. It drops what a stale sibling holds of an
  * actor only if it finds that actor in `seen`. So the names that were last in use stay for a while,
  * and many more of them where such a page has edited the value.
  */

@@ -25,7 +25,7 @@ import {
 } from './dot-store.ts'
 
 /**
- * One entry for each edit. Without a note that fits, as after a merge by a page of commit 817c4ac,
+ * One entry for each edit. Without a note that fits, as after a merge by a page of release 0.1.0,
  * it is the entry as a whole.
  */
 export function snapshotsOf(entry: DotNode): readonly DotNode[] {

@@ -1,7 +1,7 @@
 /**
- * An upgrade is no edit. Say that two offline devices both upgrade an entry from kilograms to
- * grams, each from the value that it has. If both upgrades counted, a counter would be converted
- * twice.
+ * Schema upgrades of CRDT values. An upgrade must not count as an edit. Say that two offline
+ * devices both upgrade an entry from kilograms to grams, each from the value that it has. If both
+ * upgrades counted, a counter would be converted twice.
  *
  * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
  * highest version wins, and among those the one from the latest value. A merge drops all that the
@@ -49,10 +49,10 @@ interface Upgrade {
   readonly source: ReadonlyMap<string, number>
 }
 
-/** The recency of an upgrade by commit 817c4ac. */
+/** The recency of an upgrade by release 0.1.0. */
 const recognisedRecency = Number.MAX_SAFE_INTEGER
 
-/** How many versions back an upgrade by commit 817c4ac is looked for. */
+/** How many versions back an upgrade by release 0.1.0 is looked for. */
 const recognisedVersionsMax = 16
 
 /**
@@ -113,8 +113,8 @@ export function upgraded<Value>(
 }
 
 /**
- * True if the store has an original, and the upgrade that counts was made of another. One by commit
- * 817c4ac counts in any case.
+ * True if the store has an original, and the upgrade that counts was made of another. One by
+ * release 0.1.0 counts in any case.
  */
 export function hasOutdatedUpgrade(store: DotStore): boolean {
   return (
@@ -281,7 +281,7 @@ function convertsUnseenEdit(
 }
 
 /**
- * Adds the note that commit 817c4ac did not write. Its upgrades are known by their actors, which
+ * Adds the note that release 0.1.0 did not write. Its upgrades are known by their actors, which
  * are hashes of what they added. They win over others to the same version, because their registers
  * cannot be told from those that people wrote.
  */
@@ -317,7 +317,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
 }
 
 /**
- * The same upgrade on two devices has the same actor. It must be made exactly as by commit 817c4ac,
+ * The same upgrade on two devices has the same actor. It must be made exactly as by release 0.1.0,
  * whose pages may upgrade too.
  */
 function actorOf(from: number, additions: readonly unknown[]): string {

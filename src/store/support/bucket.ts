@@ -1,4 +1,7 @@
-/** Where a backup stream lies: a bucket of S3, or a folder. Its errors say what to do. */
+/**
+ * The object storage of a continuous backup: a bucket of S3, or a folder. Its errors say what to
+ * do.
+ */
 export interface Bucket {
   /** For messages. It has no secret. */
   readonly location: string

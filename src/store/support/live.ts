@@ -1,4 +1,4 @@
-/** Values that change, in the form that UI frameworks subscribe to. */
+/** Observable values, in the form that UI frameworks subscribe to. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Compares two decoded values. An own edit is decoded again when it is stored and when it is
- * acknowledged, which must not redraw its row.
+ * Deep equality of two decoded values. An own edit is decoded again when it is stored and when it
+ * is acknowledged, which must not redraw its row.
  */
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 

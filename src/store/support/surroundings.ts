@@ -1,4 +1,7 @@
-/** Time and randomness for the layers above. A simulation brings its own, so a seed decides. */
+/**
+ * The injected environment of the layers above: time and randomness. A simulation brings its own,
+ * so a seed decides.
+ */
 
 export interface Surroundings {
   /** Calls `act` after a delay. Returns a function that cancels it. */

@@ -1,4 +1,4 @@
-/** Calls an app's `ticket` function, which may never answer. */
+/** Calls an app's `ticket` function with a timeout, because it may never answer. */
 import type { TicketSource } from '../../api/access.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'

@@ -213,13 +213,15 @@ export class TicketHolder {
     return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
   }
 
-  /** True if the servers judge each write of this client by the app's model. */
+  /** True if the servers validate each write of this client by the app's model. */
   get isChecked(): boolean {
     const terms = this.held?.terms
     return terms?.role === 'client' && hasLabels(terms.grants)
   }
 
-  /** True while a server may still judge a write by the role that an earlier ticket has named. */
+  /**
+   * True while a server may still validate a write by the role that an earlier ticket has named.
+   */
   get hasNewLabels(): boolean {
     return this.#platform.clock.monotonicMs() - this.#labelsChangedAtMs < ticketMs.spreading
   }

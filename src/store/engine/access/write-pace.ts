@@ -1,6 +1,6 @@
 /**
- * Keeps a client's outbox below the rates of its ticket, so that it sends nothing that the servers
- * would only turn away.
+ * Client-side rate limiting. It keeps the outbox below the rates of its ticket, so that it sends
+ * nothing that the servers would only refuse.
  */
 import { Allowance } from '../../../dynamo/core/allowance.ts'
 import { limitsOf, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'

@@ -21,7 +21,7 @@ export interface QueuedCall {
   /** Memory held by the call. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** True if its time counts from the last call that was served before its turn came. */
+  /** True if its time counts from the last call that was served before it left the queue. */
   readonly isPatient?: boolean | undefined
   /** Starts the call, which has used `waitedMs` of its time in the queue. */
   begin(waitedMs: number): void

@@ -1,6 +1,6 @@
 /**
- * Callers that wait for an answer, by number. Each is answered exactly once, or refused before its
- * call began.
+ * The table of pending calls, by number. Each is answered exactly once, or refused before its call
+ * began.
  */
 import { StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -25,7 +25,7 @@ export interface CallSubject {
 }
 
 /**
- * True for a call that waits for its turn as long as those before it are served. On a slow phone the
+ * True for a call that stays queued as long as those before it are served. On a slow phone the
  * queue is long and nothing is wrong. A server sheds load instead, and a `timeoutMs` that the call
  * names counts from the call.
  */
@@ -36,7 +36,7 @@ export function isPatient(
   return !durable && !named.includes('timeoutMs')
 }
 
-/** Starts a call whose turn has come, `timeoutMs` before its caller gives up. */
+/** Starts a call that has left the queue, `timeoutMs` before its caller gives up. */
 export type BeginCall = (
   call: number,
   failed: (error: StoreError) => void,
@@ -143,8 +143,8 @@ export class Calls {
   }
 
   /**
-   * Starts a call with a fresh number when its turn comes, and waits for its outcome, or for the
-   * signal.
+   * Starts a call with a fresh number when it leaves the queue, and waits for its outcome, or for
+   * the signal.
    */
   run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
     const { signal, bytes, timeoutMs } = subject

@@ -1,7 +1,8 @@
 /**
- * The only server of a cluster has nobody to ask for the time. After a start it waits ten minutes
- * for a wrong date to be corrected, and a job that runs for seconds would never delete what has
- * expired. So such a server also compares its clock with that of an earlier start.
+ * A sanity check of the wall clock, before expired values are deleted. The only server of a cluster
+ * has nobody to ask for the time. After a start it waits ten minutes for a wrong date to be
+ * corrected, and a job that runs for seconds would never delete what has expired. So such a server
+ * also compares its clock with that of an earlier start.
  */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import {

@@ -1,6 +1,7 @@
 /**
- * Deletes values whose `expiresAt` has come. One owner decides: the first durable one that it can
- * reach. It waits until the time has come for most servers (`dynamo/protocol/membership/server-clocks.ts`).
+ * Time to live: deletes values whose `expiresAt` has come. One owner decides: the first durable one
+ * that it can reach. It waits until the time has come for most servers
+ * (`dynamo/protocol/membership/server-clocks.ts`).
  *
  * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their
  * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is

@@ -1,6 +1,6 @@
 /**
- * Takes copies that come from no peer, as those of a backup or of the cache: each is merged here
- * with a hint for every other owner.
+ * Imports records that come from a backup or from the cache, and not from a peer. Each is merged
+ * here with a hint for every other owner, so hinted handoff delivers it.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'

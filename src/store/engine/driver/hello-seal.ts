@@ -4,8 +4,8 @@
  * milliseconds each. While one secret replaces another, a hello is sealed for both.
  *
  * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305
- * of the hello, bound to the sender's peer id. 0 stands for a plain hello. Release ab2b810 sent its
- * hello without this wrapping, and is recognised by its first bytes.
+ * of the hello, bound to the sender's peer id. 0 stands for a plain hello. The preview release sent
+ * its hello without this wrapping, and is recognised by its first bytes.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'

@@ -1,5 +1,5 @@
 /**
- * Listeners by event name. A listener that throws, or whose promise rejects, hurts nobody else: the
+ * A peer's event emitter. A listener that throws, or whose promise rejects, hurts nobody else: the
  * error is reported as an `error` event.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'

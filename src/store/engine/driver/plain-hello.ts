@@ -4,7 +4,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 
 /**
- * How every hello of release ab2b810 begins: versions 1 to 1, then the cluster's name. A sealed
+ * How every hello of the preview release begins: versions 1 to 1, then the cluster's name. A sealed
  * hello cannot, for it never has 8 keys.
  */
 const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
@@ -16,7 +16,7 @@ export interface HelloSeal {
    * Decrypts the hello of `peer`.
    *
    * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster;
-   * `ERR_WIRE_UNSUPPORTED` when it is of release ab2b810
+   * `ERR_WIRE_UNSUPPORTED` when it is of the preview release
    */
   open(peer: PeerId, sealed: Uint8Array): Uint8Array
 }
@@ -29,7 +29,10 @@ export const noSeal: HelloSeal = {
   }
 }
 
-/** For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for one of release ab2b810. */
+/**
+ * For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for one of the preview
+ * release.
+ */
 export function keysOfHello(sealed: Uint8Array): number {
   if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart))
     throw firstRelease()
@@ -41,8 +44,8 @@ export function refused(why: string): StoreError {
 }
 
 /**
- * Both peers log these words, so they do not say which of the two is "this" one. They tell a
- * stranger nothing about the cluster.
+ * Both peers log these words, so they do not say which of the two is "this" one. They tell an
+ * unauthenticated peer nothing about the cluster.
  */
 function firstRelease(): StoreError {
   return new StoreError(

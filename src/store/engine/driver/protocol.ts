@@ -223,7 +223,7 @@ export class Protocol {
     const { serving, next } = peer.rings()
     const partition = partitionOfKey(next, key)
     const isOwner = next.isOwner(peer.self, partition) && serving.isOwner(peer.self, partition)
-    // A list item that other owners lack needs a kept copy too, so that a range read finds it.
+    // A list item that other owners lack needs a cached copy too, so that a range read finds it.
     if (partsOf(key) !== undefined && peer.hints.holds(key)) return false
     return isOwner && peer.status === 'up' && !peer.gaps.isIn(partition)
   }

@@ -1,4 +1,4 @@
-/** The part of `reporter.ts` that only a member has: the news of its copies, hints and moves. */
+/** The part of `reporter.ts` that only a member has: the events of its copies, hints and moves. */
 import type { MoveProgress } from '../../../dynamo/protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../../../dynamo/protocol/requests/watched.ts'
 import type { Expiry } from './expiry.ts'

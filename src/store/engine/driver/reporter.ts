@@ -1,6 +1,6 @@
 /**
- * Turns the protocol's news into events, metrics and log lines, and passes it on to the parts of
- * the store that follow it.
+ * Turns the protocol's events into public events, metrics and log lines, and passes them on to the
+ * parts of the store that follow them.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { isPassing, type MemberRecord } from '../../../dynamo/core/members/member-record.ts'
@@ -19,7 +19,7 @@ export function tellWatchers(watchers: Watchers, name: string): void {
   for (const changed of watchers.get(name) ?? []) changed()
 }
 
-/** The news that `replica-reporter.ts` takes. */
+/** The events that `replica-reporter.ts` handles. */
 export type ReplicaEvent = Extract<
   ProtocolEvent,
   {

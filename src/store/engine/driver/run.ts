@@ -1,4 +1,4 @@
-/** The parts of a started peer. Functions pick from it what they need. */
+/** The components of a started peer. Functions pick their dependencies from this type. */
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'

@@ -18,7 +18,10 @@ interface Abortable {
   readonly signal: AbortSignal | undefined
 }
 
-/** How long a request may wait for its turn: only as long as an explicit `timeoutMs` says. */
+/**
+ * How long a request may wait for the lock of its key: only as long as an explicit `timeoutMs`
+ * says.
+ */
 export function waitOf({
   signal,
   named,

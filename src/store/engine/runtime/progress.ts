@@ -1,4 +1,6 @@
-/** Deadlines that count from the last progress, so that a slow phone is not taken for a dead one. */
+/**
+ * Idle timeouts, which count from the last progress, so that a slow phone is not taken for dead.
+ */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { atMost } from './wait.ts'
 

@@ -1,6 +1,6 @@
 /**
- * A rate-limited logger, so that strangers cannot flood the log: a few warnings of each kind a
- * minute, and a count of the rest.
+ * A rate-limited logger, so that unauthenticated peers cannot flood the log: a few warnings of each
+ * kind a minute, and a count of the rest.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'

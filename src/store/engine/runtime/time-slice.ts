@@ -1,4 +1,7 @@
-/** Cuts long work into slices of time, so that a page can draw and take input between them. */
+/**
+ * Cooperative scheduling: cuts long work into time slices, so that a page can draw and take input
+ * between them.
+ */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { pause } from '../../support/pause.ts'
 

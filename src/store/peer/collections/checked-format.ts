@@ -20,7 +20,7 @@ export function checkedFormat<Value>(
     ...format,
     check: ask,
     write: (all, value, writer, isKept) => {
-      // A put mends an entry whose bytes are of no use to anybody.
+      // A put repairs an entry whose bytes are of no use to anybody.
       const siblings = writer.isPut
         ? all.filter(each => format.read([each]).error?.code !== 'ERR_VALUE_MALFORMED')
         : all

@@ -1,5 +1,5 @@
 /**
- * Keeps the order of clears and writes. The running peer deletes a list item by item
+ * A write barrier for lists that are being cleared. The running peer deletes a list item by item
  * (`service/clear.ts`), and a write that is called meanwhile must not be deleted with them. So it
  * waits until its list is cleared.
  */

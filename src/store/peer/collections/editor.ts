@@ -1,15 +1,16 @@
 /**
- * Makes the edits of entries. An edit is shown within its call (`mirror/edits.ts`), and then
- * written by a call of the running peer.
+ * Optimistic updates of entries. An edit is shown within its call (`mirror/edits.ts`), and then
+ * written by a call of the running peer. This file chooses the *basis*, which is the value that the
+ * edit is applied to:
  *
- * An edit is made to what this tab shows if that is *fit*: it is current, or the device knows that
- * it is offline. Any other edit is made to what the running peer reads. What others have written
- * meanwhile is merged with the result, like any concurrent write.
+ * - `fit`: what this tab shows, if that is current or the device knows that it is offline.
+ * - `early`: what this tab shows although it may be stale, as just after a start. A text field that
+ *   waited would lose the letters that are typed meanwhile. The update is sent only when the owners
+ *   have answered, and is applied again to their value if it would undo a change. Only then does
+ *   the application's function run twice.
+ * - `read`: in any other case, what the running peer reads.
  *
- * An *early* update is one of a value that is on the screen and not fit, as just after a start.
- * It is made at once too, because a text field that waits loses the letters that are typed
- * meanwhile. But it is sent only when the owners have answered, and is made again to their value if
- * it would undo a change. Only then does the application's function run twice.
+ * What others have written meanwhile is merged with the result, like any concurrent write.
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
@@ -69,6 +70,7 @@ export class Editor {
   ): Promise<PutResult> {
     const edit = this.#editOf(key)
     const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
+    // A caller who names a read quorum wants the edit applied to that quorum's answer.
     const mayBeMade = !request.named.includes('r')
     const shown = this.#shown(edit, request, mayBeMade && !change.isPut)
     const basis = mayBeMade ? this.#basisOf(edit, shown, change.isPut) : 'read'

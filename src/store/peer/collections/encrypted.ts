@@ -1,6 +1,6 @@
 /**
- * Values that the peers which store them cannot read. Each sibling is opened on the caller's
- * device, merged there, and sealed again.
+ * End-to-end encryption: the peers that store these values cannot read them. Each sibling is opened
+ * on the caller's device, merged there, and sealed again.
  *
  * A stored value is `1 · length of the key id · key id · nonce (24) · ciphertext · tag (16)`, by
  * XChaCha20-Poly1305. The cluster, the entry's key and the key id are authenticated, so a value
@@ -124,7 +124,7 @@ function encryptedFormat<Value>(
       const readable = siblings.map(opened)
       const bytes = format.write(readable, value, writer, isKept)
       // A value that stays as it is must still move to the newest key, but like an upgrade not from
-      // a kept copy.
+      // a cached copy.
       const same =
         format.statesChanges &&
         siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value

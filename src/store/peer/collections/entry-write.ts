@@ -137,7 +137,7 @@ export class EntryWrite<Value> {
     // After a concurrent write the result is among the siblings of the next round, so those are
     // only merged.
     if (this.#rounds++ > 0) return { ...plan, value: format.merge(siblings) }
-    // The edit before this one may have failed just now, and the news may still be on its way.
+    // The edit before this one may have failed just now, and its error may still be on its way.
     if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
       await within(link.clock, 0, done => (edit.onFailure = done))
     if (edit.failure !== undefined) throw edit.failure
@@ -239,7 +239,7 @@ function mustBeRemade(
   isKept: boolean | undefined
 ): boolean {
   if (previous?.isRemade === true) return true
-  // That a kept copy is missing says nothing of the entry.
+  // That a cached copy is missing says nothing of the entry.
   const isUnknown = isKept === true && theirs.length === 0
   return isEarly && !isUnknown && format.overwrites(base, [own], theirs)
 }

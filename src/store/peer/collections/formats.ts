@@ -1,6 +1,6 @@
 /**
- * The two ways from siblings to one value and back: a data type, or the application's codec and
- * merge.
+ * Conflict resolution for collections. There are two ways from siblings to one value and back: a
+ * CRDT data type, or the application's codec and merge function.
  */
 import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -53,7 +53,7 @@ export interface Format<Value> {
   /**
    * The bytes that replace the siblings with `value`. For an update of a data type that has nothing
    * to store, they are a sibling's own. With `isKept`, an upgrade alone is nothing to store: it
-   * would win over a delete or an edit that the kept copy lacks.
+   * would win over a delete or an edit that the cached copy lacks.
    */
   write(
     siblings: readonly SiblingInfo[],

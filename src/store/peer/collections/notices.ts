@@ -1,4 +1,4 @@
-/** What the collections of a tab tell the application about its own code. */
+/** Diagnostics about the application's own code: an outdated schema, or a forgotten `return`. */
 import type { Link } from '../service/link.ts'
 
 export class Notices {

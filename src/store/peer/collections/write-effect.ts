@@ -1,4 +1,4 @@
-/** What one write does to an entry of a collection, for a check on a device or at a coordinator. */
+/** Computes the effect of one write on an entry, for validation on a device or at a coordinator. */
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { maximalSiblings } from '../../../dynamo/core/versions/record.ts'
 import type { CheckedWrite } from '../../../dynamo/core/write-check.ts'
@@ -108,7 +108,7 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       const upgraded = asStored(type, upgrade?.(value, original.version))
       return { version: original.version, value, upgraded }
     },
-    // A stale copy may have a misfit that somebody has mended since.
+    // A stale copy may have a type error that somebody has fixed since.
     misfits: once(() => [
       ...(misfitsIn(type, own().root).length === 0
         ? []

@@ -1,7 +1,8 @@
 /**
- * The edits that this tab has made and its mirrors may not have yet. They let the screen change in
- * the same frame as the user's click. There is one rule: a live value shows the last edit of an
- * entry in place of the mirror's item, until the mirror has that edit or the edit has failed.
+ * Optimistic updates: the edits that this tab has made and its mirrors may not have yet. They let
+ * the screen change in the same frame as the user's click. There is one rule: a live value shows
+ * the last edit of an entry in place of the mirror's item, until the mirror has that edit or the
+ * edit has failed.
  *
  * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such
  * sibling, and neither does a write that is superseded at once. So after the call has succeeded,

@@ -1,7 +1,7 @@
 /**
- * A range or a key that begins with the rows that a server has rendered. Until the owners have
- * answered, they are merged with this device's copy, write by write, because either may be the
- * older one. They are never stored. `app/rendered/README.md` has the cases.
+ * Hydration: a range or a key that begins with the rows that a server has rendered. Until the
+ * owners have answered, they are merged with this device's copy, write by write, because either may
+ * be the older one. They are never stored. `app/rendered/README.md` has the cases.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'

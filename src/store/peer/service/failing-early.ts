@@ -1,6 +1,6 @@
 /**
- * A write can fail in the calling tab, before the running peer has heard of it. The sync state must
- * still tell.
+ * Reports to the sync state a write that fails in the calling tab, before the running peer has
+ * heard of it.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'

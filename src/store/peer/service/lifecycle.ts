@@ -207,8 +207,8 @@ export class Lifecycle {
   }
 
   /**
-   * Calls take turns: one that follows a failure or a mere check tries again, and one that follows
-   * the deletion gets its result.
+   * Calls run one at a time: one that follows a failure or a mere check tries again, and one that
+   * follows the deletion gets its result.
    */
   forget(options: CheckedForgetting): Promise<ForgetResult> {
     const forget = async (): Promise<ForgetResult> => {

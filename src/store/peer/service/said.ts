@@ -1,4 +1,6 @@
-/** What a visitor says about itself, and the bytes in which that travels. */
+/**
+ * Encodes and decodes a visitor's presence state. On the wire, these bytes are the field `said`.
+ */
 import { textOf, utf8 } from '../../support/text.ts'
 
 export interface Own {
@@ -6,13 +8,13 @@ export interface Own {
   readonly state: unknown
 }
 
-/** A hidden visitor says nothing. */
+/** A hidden visitor is encoded as no bytes. */
 export function saidBy(own: Own | undefined): Uint8Array {
   if (own === undefined) return new Uint8Array()
   return utf8(JSON.stringify(own.state === undefined ? [own.name] : [own.name, own.state]))
 }
 
-/** A visitor that says anything else is not shown. */
+/** `undefined` for malformed bytes. Such a visitor is not shown. */
 export function ownOf(said: Uint8Array): Own | undefined {
   try {
     const parts: unknown = JSON.parse(textOf(said) ?? '')

@@ -418,7 +418,7 @@ async function startOn(
   }
 }
 
-/** A client has copies only if it once was a member, or wrote offline with release 817c4ac. */
+/** A client has copies only if it once was a member, or wrote offline with release 0.1.0. */
 async function memberCodeIfNeeded(
   platform: PeerPlatform,
   storage: Storage,

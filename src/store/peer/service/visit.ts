@@ -1,10 +1,10 @@
 /**
- * The call by which a tab stays in a room, and its work at the running peer.
+ * The call by which a tab stays in a presence room, and its work at the running peer.
  *
- * The peer asks the tab two things, each again as soon as it is answered: what its visitor says,
- * and to take the news of the room. So neither side queues anything for a slow other side, a tab
- * that is closed or frozen simply stops answering, and a new leader that gets the call again learns
- * all that it needs.
+ * The peer keeps two requests open at the tab, and repeats each as soon as it is answered: a long
+ * poll for the visitor's state, and the next update of the room. So neither side queues anything
+ * for a slow other side, a tab that is closed or frozen simply stops answering, and a new leader
+ * that gets the call again learns all that it needs.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { nameOf } from '../../../dynamo/protocol/presence/roster.ts'
@@ -20,7 +20,7 @@ interface Somebody {
 }
 
 export interface RoomNews extends Pick<RoomState, 'status'> {
-  /** True for the first news from this leader, which may know nothing of the room yet. */
+  /** True for the first update from this leader, which may know nothing of the room yet. */
   readonly isFirst: boolean
   /** Other visitors that have come or changed. */
   readonly changed: readonly Somebody[]
@@ -29,7 +29,7 @@ export interface RoomNews extends Pick<RoomState, 'status'> {
 
 /**
  * The tab answers with its stay when that is newer than `after`, and within a second in any case.
- * News need no answer.
+ * An update needs no answer.
  */
 export type VisitQuestion = { readonly after: number } | RoomNews
 export type VisitAnswer = (Stay & { readonly hasLeft: boolean }) | undefined
@@ -72,7 +72,7 @@ export async function serveVisit(
   }
 }
 
-/** Tells a tab how the room differs from what the tab was told before. */
+/** Sends a tab the difference between the room and what the tab was sent before. */
 class Teller {
   readonly #state: () => RoomState | undefined
   readonly #self: string

@@ -1,6 +1,6 @@
 /**
- * Carries a list's feed from the leader. The next leader goes on from the last page that arrived,
- * and no page is left out.
+ * Forwards a list's change feed from the leader to a tab. The next leader goes on from the last
+ * page that arrived, and no page is left out.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { ListChanges } from '../../api/changes.ts'

@@ -1,11 +1,11 @@
 /**
- * Carries a tab's updates to the leader. The next leader gets the same write again: the same
- * request id, context and value. So a change does not count twice.
+ * Forwards a tab's updates to the leader, exactly once across a failover. The next leader gets the
+ * same write again: the same request id, context and value. So a change does not count twice.
  *
  * A function that has not run cannot be stored, and a page that is being left gets no more
- * messages. So while an update waits for the owners, the leader *offers* the kept copy in advance.
- * If the user leaves, the tab makes the update to that, and needs no answer. An edit that is on the
- * screen needs no offer: its call has it, and the leader writes that if the tab has gone.
+ * messages. So while an update waits for the owners, the leader *offers* the cached copy in
+ * advance. If the user leaves, the tab makes the update to that, and needs no answer. An edit that
+ * is on the screen needs no offer: its call has it, and the leader writes that if the tab has gone.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'

@@ -1,8 +1,8 @@
 /**
- * Carries a tab's calls to the leader. Each new leader gets the open ones again, and most calls
- * need nothing but their row in the call table for that. This file has the care that the others
- * need: a write must count once, a listing must go on where it was, and a read may be answered from
- * the database before any tab leads.
+ * Forwards a tab's calls to the leader, with failover. Each new leader gets the open calls again,
+ * and most need nothing but their row in the call table for that. This file handles the others: a
+ * write must count once, a listing must resume where it was, and a read may be answered from the
+ * database before any tab leads.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'

@@ -1,7 +1,7 @@
 /**
- * Which tab runs the peer: the one that holds the database's Web Lock. The browser passes the lock
- * on when a tab closes or crashes. A tab that hangs keeps it, so a follower that hears nothing
- * steals it. Safety does not depend on any of this: the storage fences old leaders.
+ * Leader election among tabs: the tab that holds the database's Web Lock runs the peer. The browser
+ * passes the lock on when a tab closes or crashes. A tab that hangs keeps it, so a follower that
+ * hears nothing steals it. Safety does not depend on any of this: the storage fences old leaders.
  *
  * After a site's data was cleared, tabs that were open before and tabs that are opened later no
  * longer share their locks, so two tabs can hold this one. The tab that is fenced then follows the
@@ -221,7 +221,7 @@ export class Election {
     } else if (this.#silentTicks > silentTicksMax) void this.#steal()
   }
 
-  /** All followers lose patience together. A second lock picks one, unless its holder hangs too. */
+  /** All followers time out together. A second lock picks one, unless its holder hangs too. */
   async #steal(): Promise<void> {
     const { origin, name, clock } = this.#tab
     const ifHeld = this.#silentTicks > 2 * silentTicksMax ? 'steal' : 'give up'

@@ -1,7 +1,7 @@
 /**
- * A row that lets the next page start before the peer's code has arrived: who the peer is, whom it
- * knew, what it may read, and the key that seals contexts. It counts only for the same library
- * version and options, which are then known to be good.
+ * A startup cache: one row that lets the next page start before the peer's code has arrived. It has
+ * who the peer is, whom it knew, what it may read, and the key that seals contexts. It counts only
+ * for the same library version and options, which are then known to be good.
  */
 import type { Grant } from '../../../dynamo/core/members/grants.ts'
 import { sealWithKey, type ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'

@@ -64,8 +64,8 @@ export class LeaderSession {
     this.#isClosed = true
     for (const { controller, settledKey } of this.#calls.values()) {
       const abort = (): void => controller.abort(new CallerGone())
-      // The tab may have shown such a write. So it gets its turn, and is in the outbox before its
-      // call ends.
+      // The tab may have shown such a write. So it gets the lock of its key, and is in the outbox
+      // before its call ends.
       if (settledKey === undefined) abort()
       else
         this.#route.call('hurry', [settledKey], { back: async () => undefined }).then(abort, abort)

@@ -1,6 +1,6 @@
 /**
- * Turns a call that pushes items into an iterator. The producer waits for the reader, so a slow
- * reader of a watch gets the latest state.
+ * Turns a call that pushes items into an async iterator, with backpressure. The producer waits for
+ * the reader, so a slow reader of a watch gets the latest state.
  */
 import { abortable } from '../../engine/runtime/iterators.ts'
 

@@ -1,4 +1,4 @@
-/** Numbers a tab's write calls, so that a leader can tell which it has taken (`README.md`). */
+/** Sequence numbers for a tab's write calls, by which a leader deduplicates them (`README.md`). */
 import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
 
 /** A request as it crosses to the leader. It changes before it is sent again. */

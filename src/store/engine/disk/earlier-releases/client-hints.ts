@@ -1,4 +1,4 @@
-/** The hints of a client. Only 817c4ac made them, for its offline writes. */
+/** The hints of a client. Only release 0.1.0 made them, for its offline writes. */
 import { toMapKey } from '../../../../dynamo/core/bytes/bytes.ts'
 import { all, spawn } from '../../../../dynamo/protocol/machine/task.ts'
 import type { RingPeer } from '../../../../dynamo/protocol/ring-peer.ts'

@@ -1,5 +1,5 @@
 /**
- * Moves the offline writes that a client of 817c4ac stored into the outbox.
+ * Moves the offline writes that a client of release 0.1.0 stored into the outbox.
  *
  * They are copies in its replica, with hints for their owners. An owner that refuses a hint does
  * not say why, so the write would be offered for ever. As an entry it keeps its request id, and so

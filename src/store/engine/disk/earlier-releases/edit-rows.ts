@@ -8,7 +8,7 @@ import { intactRows } from '../intact-rows.ts'
 
 const batchRows = 1000
 
-/** Commit 817c4ac can do without them too: it begins a new actor where a row is missing. */
+/** Release 0.1.0 can do without them too: it begins a new actor where a row is missing. */
 export async function dropEditRows(storage: Storage): Promise<void> {
   for (;;) {
     const batch: StorageOperation[] = []

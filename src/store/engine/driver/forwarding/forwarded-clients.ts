@@ -3,7 +3,7 @@
  * here.
  *
  * The gateway vouches for who the client is, and this peer checks the ticket. Only durable members
- * are believed, and only about clients. They may write every key anyway, so speaking for a client
+ * are trusted, and only about clients. They may write every key anyway, so speaking for a client
  * would gain them nothing.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'

@@ -69,7 +69,7 @@ const dropped: readonly Uint8Array[] = [
   // The new key of an entry lies in another partition. Without this row the next run hands on what
   // it does not own.
   settledRingKey,
-  // These judged an absence by the wall clock. Read as cluster time they could make the peer
+  // These measured an absence by the wall clock. Read as cluster time they could make the peer
   // discard copies that nobody else has.
   contactKey,
   discardKey
