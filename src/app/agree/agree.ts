@@ -41,7 +41,7 @@ interface Proposal {
 
 /** The calls that wait for the next proposal, by peer and key. */
 const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
-/** The last change of each key that is not in the backup stream yet. */
+/** The last change of each key that is not in the continuous backup yet. */
 const unsavedChanges = new WeakMap<Peer, Map<string, Promise<void>>>()
 const codec = json<unknown>()
 /** More than the two ballots take. */

@@ -1,4 +1,4 @@
-/** Reads what another server has answered, which may be a proxy's page of any length. */
+/** Reads HTTP responses defensively, because one may be a proxy's page of any length. */
 
 /** The media type without its parameters, as RFC 9110 compares it. */
 export function mediaTypeOf({ headers }: Pick<Response, 'headers'>): string {

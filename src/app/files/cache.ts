@@ -1,4 +1,7 @@
-/** What a device may drop: files that the storage has, and the parts of unfinished downloads. */
+/**
+ * The eviction of a device's file cache. It may drop files that the storage has, and the parts of
+ * unfinished downloads.
+ */
 import { assert } from '../../dynamo/core/errors.ts'
 import { diskError, isDelete, recentMs, type Row } from './device.ts'
 import type { KnownRows } from './known-rows.ts'

@@ -1,6 +1,7 @@
 /**
- * What a device knows of deleted files. Nobody tells it of a delete, so it asks in the background
- * whenever it hands out a file from its own disk. The same answer tells of a lost grant.
+ * Cache revalidation, by which a device learns of deleted files. Nobody tells it of a delete, so it
+ * asks in the background whenever it hands out a file from its own disk. The same answer tells of a
+ * lost grant.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isDelete, isDeleting, type News } from './device.ts'

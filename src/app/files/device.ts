@@ -60,7 +60,7 @@ export interface Reason {
   readonly message: string
 }
 
-/** What the tabs tell each other. After `'changed'`, a tab reads all rows again. */
+/** What the tabs broadcast to each other. After `'changed'`, a tab reads all rows again. */
 export type News =
   | { readonly kind: 'changed' | 'forgotten' }
   | { readonly kind: 'row' | 'deleted' | 'forbidden'; readonly path: string }

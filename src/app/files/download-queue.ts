@@ -1,6 +1,6 @@
 /**
- * Lets few downloads run at a time, and one for each file. A browser opens six connections to a
- * host, so a gallery would otherwise keep uploads and the app's own requests waiting.
+ * Limits concurrent downloads, and deduplicates those of one file. A browser opens six connections
+ * to a host, so a gallery would otherwise keep uploads and the app's own requests waiting.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { Semaphore } from '../../store/support/semaphore.ts'

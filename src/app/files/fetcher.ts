@@ -37,7 +37,7 @@ export class Fetcher {
   }
 
   async obtain(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
-    // While this call waits for its turn, another may download the same file.
+    // While this call is queued, another may download the same file.
     const inTurn = async (): Promise<Blob> =>
       (await this.#fromDevice(file, isKept)) ?? this.#fromStorage(file, isKept, ended)
     return (await this.#fromDevice(file, isKept)) ?? this.#queue.run(file.path, ended, inTurn)

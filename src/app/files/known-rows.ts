@@ -1,7 +1,7 @@
 /**
- * The rows of a device, in memory too, so that the thousandth file costs what the first did. Each
- * tab tells the others which row it has changed. A tab may be closed before it can tell, so all
- * rows are read again now and then: after as many changes as an eighth of their number.
+ * A write-through cache of a device's rows, so that the thousandth file costs what the first did.
+ * Each tab tells the others which row it has changed. A tab may be closed before it can tell, so
+ * all rows are read again now and then: after as many changes as an eighth of their number.
  */
 import { Mutex } from '../../store/support/mutex.ts'
 import { closedError, type Device, type Row } from './device.ts'

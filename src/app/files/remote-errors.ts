@@ -1,4 +1,4 @@
-/** What a device makes of an answer that is no success. */
+/** Maps the HTTP errors of the handler and of S3 to typed errors. */
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { s3CodeOf } from './answers.ts'
 import { missingError } from './reference.ts'

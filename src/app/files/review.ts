@@ -1,7 +1,7 @@
 /**
- * Neither "refused" nor "sent" is final for a file. A new login may bring the grant that it lacked,
- * and a storage that was restored from a backup may have lost it. So the device asks again. The same
- * holds for a copy, and for the mark of a delete.
+ * Reconciles a device's files with the server. Neither "refused" nor "sent" is final for a file. A
+ * new login may bring the grant that it lacked, and a storage that was restored from a backup may
+ * have lost it. So the device asks again. The same holds for a copy, and for the mark of a delete.
  *
  * A restore loses the files that came last. It is enough to go back from the newest file to the
  * first one that is there, if that is also done after each upload. A file whose answer was lost may
@@ -15,7 +15,7 @@ import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './devic
 import type { KnownRows } from './known-rows.ts'
 import type { FileState, Remote } from './remote.ts'
 
-/** After so many failures, the review waits for its next cause. */
+/** After so many failures, the reconciler waits for its next trigger. */
 const attemptsMax = 8
 const askedAtOnce = 6
 
@@ -95,7 +95,7 @@ export class Review {
   }
 
   async #checkAll(recent: readonly Row[], askers: number, last?: Finding): Promise<void> {
-    // The askers share one iterator.
+    // The concurrent workers share one iterator.
     const [rows, withoutGrant, lostDeletes] = [recent.values(), new Set<string>(), [] as Row[]]
     const ask = async (): Promise<void> => {
       for (const row of rows) {
@@ -166,7 +166,7 @@ export class Review {
       const { code, details } = diskError(error)
       // A handler of release 0.3.0 knows no deletes.
       if (isDelete(row) && details['status'] === 400) return 'unknown'
-      // The handler looks at the user's room, and at a source, only for a file that it lacks.
+      // The handler checks the user's quota, and a source, only for a file that it lacks.
       if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
       if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'
       if (code !== 'ERR_FORBIDDEN') throw error

@@ -14,7 +14,7 @@ import type { FileState, Remote } from './remote.ts'
 import { backoff, type Review } from './review.ts'
 import type { FilesOptions } from './types.ts'
 
-/** Trying again does not mend these. A login that has expired is not among them. */
+/** Trying again does not fix these. A login that has expired is not among them. */
 const REFUSALS: readonly ErrorCode[] = [
   'ERR_FORBIDDEN',
   'ERR_VALUE_TOO_LARGE',

@@ -1,7 +1,8 @@
 /**
- * Lets one tab send at a time, so that no file travels twice. A frozen tab keeps its Web Lock. So a
- * tab that waits asks the holder for a sign of life, and steals the lock if none comes. Safety does
- * not depend on the lock: the storage takes each file once, whoever sends it.
+ * A mutex among tabs, which lets one tab send at a time, so that no file travels twice. A frozen
+ * tab keeps its Web Lock. So a tab that waits asks the holder for a sign of life, and steals the
+ * lock if none comes. Safety does not depend on the lock: the storage takes each file once, whoever
+ * sends it.
  */
 import type { Channel, Origin } from '../../dynamo/ports/origin.ts'
 import { pause } from '../../store/support/pause.ts'

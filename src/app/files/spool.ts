@@ -1,7 +1,7 @@
 /**
- * What has arrived of a download. It is stored in parts whenever the download is slow or breaks
- * off, so that the next attempt goes on there, also after a reload. The row of a part is named
- * `PATH@OFFSET`, and is a cached file to a release that knows no parts.
+ * Resumable downloads: spools what has arrived of a file. It is stored in parts whenever the
+ * download is slow or breaks off, so that the next attempt goes on there, also after a reload. The
+ * row of a part is named `PATH@OFFSET`, and is a cached file to a release that knows no parts.
  */
 import { Mutex } from '../../store/support/mutex.ts'
 import type { Cache } from './cache.ts'

@@ -1,4 +1,7 @@
-/** The calls that give a device work to send, and those that decide on it. Each changes rows. */
+/**
+ * The calls that queue uploads, copies and deletes on a device, and those that retry or discard
+ * them. Each changes rows.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'

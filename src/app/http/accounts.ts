@@ -1,6 +1,6 @@
 /**
- * Holds each user to the rates of their login, and bounds what is open or held at a time, for each
- * user and for all together.
+ * Rate limits and concurrency limits of the HTTP handler. It enforces the rates of each login, and
+ * limits open requests and buffered bytes, for each user and for all together.
  */
 import { Allowance } from '../../dynamo/core/allowance.ts'
 import { Counts } from '../../dynamo/core/containers/counts.ts'
@@ -40,7 +40,7 @@ export interface Admission {
   isSmall(): boolean
   /** False while the user, or all users together, hold as many bytes as they may. */
   hasRoom(): boolean
-  /** Frees its place and its bytes. It may be called twice. */
+  /** Releases its permit and its bytes. It may be called twice. */
   end(): void
 }
 
@@ -130,7 +130,7 @@ class Places {
     this.#what = what
   }
 
-  /** Returns the function that frees the place. */
+  /** Returns the function that releases the permit. */
   take(user: string, ofUserMax: number, ofAllMax: number): () => void {
     if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
       throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)

@@ -20,7 +20,7 @@ export interface Call extends Omit<Admission, 'end'> {
   body(): Promise<Uint8Array>
   /** Makes a write that may add `key` to its list, unless that list is full. */
   adding<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result>
-  /** Runs a read whose size is not known yet, when it is its turn. */
+  /** Runs a read whose size is not known yet, once it has a permit. */
   inTurn<Result>(read: () => Promise<Result>): Promise<Result>
   /** Makes a write that keeps decoded values of this weight, when the heap has room for them. */
   decoding<Result>(weight: number, write: () => Promise<Result>): Promise<Result>

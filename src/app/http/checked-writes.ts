@@ -1,6 +1,7 @@
 /**
- * The handler writes as a member, which no server checks. So it asks its peer's check itself, with
- * the grants of the login, and a model holds over HTTP as it does for a page.
+ * Validates writes that arrive over HTTP. The handler writes as a member, whose writes no server
+ * validates. So it calls its peer's validator itself, with the grants of the login, and a model
+ * holds over HTTP as it does for a page.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hasLabels } from '../../dynamo/core/members/grants.ts'

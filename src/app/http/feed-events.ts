@@ -83,7 +83,7 @@ export class FeedEvents {
     if (!this.#isCurrent) return call.inTurn(async () => this.#eventOf(await this.#read()))
     const page = await this.#read()
     if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)
-    // One write wakes all streams of its list at once, so a large page waits for its turn.
+    // One write wakes all streams of its list at once, so a large page waits for a permit.
     return this.#holds(page.bytes) ? call.inTurn(async () => this.#eventOf(page)) : 'no room'
   }
 

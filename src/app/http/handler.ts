@@ -1,6 +1,6 @@
 /**
- * The way of a request: is it from our own site, which route is it for, who sends it, and are they
- * within their limits? Then the route checks the grants and answers by the peer's public calls.
+ * The request pipeline: the origin check, routing, authentication and rate limits, in this order.
+ * Then the route checks the grants and answers by the peer's public calls.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
@@ -24,12 +24,12 @@ import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
- * answer keeps its turn while its client takes the first parts. Every turn is over after `turnMs`,
- * so that a read which waits for a silent owner holds up no other.
+ * answer keeps its permit while its client takes the first parts. Every permit expires after
+ * `turnMs`, so that a read which waits for a silent owner holds up no other.
  */
 const turnsMax = 8
 const turnMs = 5
-/** The longest wait for a turn, or for room on the heap. */
+/** The longest wait for a permit, or for space on the heap. */
 const gateWaitMs = 120_000
 
 /**

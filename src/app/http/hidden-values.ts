@@ -1,4 +1,4 @@
-/** Tells the application which stored values cannot be shown, so that somebody can mend them. */
+/** Reports stored values that cannot be shown to the application, so that somebody can fix them. */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'

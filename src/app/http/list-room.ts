@@ -1,9 +1,9 @@
 /**
- * Holds writes to the `itemsMax` of a grant. The owners see only this server's peer and not its
- * users, so the items are counted here.
+ * Enforces the `itemsMax` of a grant. The owners see only this server's peer and not its users, so
+ * the items are counted here.
  *
- * Writes that add to one list take turns. As with tickets, writers at different servers may pass
- * the bound together.
+ * Writes that add to one list hold its mutex. As with tickets, writers at different servers may
+ * exceed the quota together.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -34,7 +34,7 @@ export class ListRoom {
     const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
     if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
     return this.#mutex.run(toMapKey(list), async () => {
-      // A write that had its turn meanwhile may have added this very item.
+      // An earlier holder of the mutex may have added this very item.
       if (!(await this.#hasAtLeast(list, itemsMax, onRead)) || (await this.#exists(key)))
         return write()
       throw new StoreError(

@@ -1,6 +1,6 @@
 /**
- * Asks the application who sent a request, and checks its grants with the code that checks those of
- * a ticket.
+ * Authentication and authorisation. The application says who sent a request, and its grants are
+ * checked by the code that checks those of a ticket.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { grantsMax } from '../../dynamo/core/limits.ts'

@@ -1,6 +1,6 @@
 /**
- * Keeps the pages of other sites out. A browser adds the visitor's cookies to their requests too,
- * so a login alone would let them in.
+ * CSRF protection and CORS, which keep the pages of other sites out. A browser adds the visitor's
+ * cookies to their requests too, so a login alone would let them in.
  *
  * Browsers say where a request comes from, by `Sec-Fetch-Site`, or else by `Origin`. A request with
  * neither is from no browser, or is a plain GET whose answer the other site cannot read. Nothing is

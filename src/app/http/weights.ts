@@ -1,6 +1,6 @@
 /**
- * How much of the heap a value takes once it is decoded, told from its bytes. 1 MiB of `[{},{},…]`
- * takes 22 MB, and 1 MiB of one text takes 1 MB. A unit of weight stands for up to 50 bytes or so.
+ * Estimates from a value's bytes how much of the heap it takes once it is decoded. A unit of weight
+ * stands for up to 50 bytes or so.
  */
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { Refusal } from './failures.ts'

@@ -134,7 +134,7 @@ export class Memberships {
 
   /**
    * Writes the rows that differ from the roster, and those of `users`. The calls that wait share one
-   * turn, so a removal waits for one other, however many requests strangers send.
+   * turn, so a removal waits for one other, however many requests non-members send.
    */
   settle(team: string, users: readonly string[]): Promise<void> {
     const waiting = this.#waiting.get(team)

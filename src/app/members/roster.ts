@@ -100,7 +100,7 @@ export function outcomeOf(
   const next = tidied(rules, barring(before, withLeaving(changed, change), request), request)
   const refusal = brokenBound(rules, roster, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
-  // It names no stranger, or an admin could make the back end write to any user's list.
+  // It names nobody outside the team, or an admin could make the back end write to any user's list.
   return refusal === undefined ? { roster: next, users: isOut ? [] : users } : { refusal }
 }
 

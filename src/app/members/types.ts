@@ -275,7 +275,7 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
    */
   grantsOf(this: void, user: string, own?: readonly TicketGrant[]): Promise<readonly TicketGrant[]>
   /**
-   * Resolves to a user's role, and to `undefined` for a stranger or an unknown team.
+   * Resolves to a user's role, and to `undefined` for a non-member or an unknown team.
    *
    * @example const isAdmin = (await teamServer.roleOf('flat', 'ada')) === 'admin'
    */

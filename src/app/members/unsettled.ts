@@ -1,7 +1,8 @@
 /**
- * Finishes a back end's own changes. An action is run again after a crash, but nobody repeats a call
- * of a back end that was killed, or that a backup has only half of. So such a call leaves a note
- * while it runs, and any back end settles the team of a note that stays.
+ * Crash recovery for a back end's own changes of teams, by intent records. An action is run again
+ * after a crash, but nobody repeats a call of a back end that was killed, or that a backup has only
+ * half of. So such a call stores an intent record while it runs, and any back end settles the team
+ * of a record that stays.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { removalMark } from '../keys/removal-keys.ts'
@@ -21,7 +22,8 @@ export async function changeByBackEnd(
   change: Change
 ): Promise<Outcome> {
   const { peer } = memberships
-  // A full server takes the note of a removal, and so refuses other changes before they have begun.
+  // A full server takes only the intent record of a removal, and so refuses other changes before
+  // they have begun.
   const isGrowth = await addsMembers(memberships, team, change)
   const isRemoval = !isGrowth && change.type !== 'invite' && change.type !== 'rename'
   const id = randomDigits() + (isRemoval ? removalMark : '')
@@ -32,7 +34,7 @@ export async function changeByBackEnd(
   })
   const outcome = await memberships.agree(team, change, undefined, id)
   if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
-  // The change is made. A note that stays only has the team settled once more.
+  // The change is made. An intent record that stays only has the team settled once more.
   await notes.delete(id, null, { force: true }).catch(() => undefined)
   return outcome
 }

@@ -1,4 +1,4 @@
-/** The words in which an app says what a user may do. */
+/** The permissions in which an app declares what a user may do. */
 
 /**
  * What a user may do in a collection and its groups. `'read'`: see all entries. `'own'`: also add

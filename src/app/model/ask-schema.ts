@@ -1,4 +1,4 @@
-/** Asks a Standard Schema about a value, without waiting. */
+/** Validates a value synchronously against a Standard Schema. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
 

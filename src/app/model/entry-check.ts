@@ -38,7 +38,7 @@ export function optionsOf(
     if (typeof verdict === 'string') throw rejection(verdict)
     return verdict
   }
-  // An entry of a data type is shown although it breaks the schema, so that a user can mend it. A
+  // An entry of a data type is shown although it breaks the schema, so that a user can fix it. A
   // codec has nothing but the schema to say what its values are.
   return options && { ...options, ...(options.of === undefined && { schema }), check }
 }

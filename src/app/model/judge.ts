@@ -1,7 +1,8 @@
 /**
- * Whether a write fits its collection and its writer's role. A page asks at the call, and the
- * server asks again. Each function gives a reason for the user, or `undefined` if the write may go.
- * They throw what the app's own functions throw.
+ * Validates a write against its collection's schema, and authorises it against its writer's role. A
+ * page does that at the call, and the server does it again. Each function gives an error message
+ * for the user, or `undefined` if the write is allowed. They throw what the app's own functions
+ * throw.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'
@@ -29,7 +30,7 @@ export function judgedWrite(write: Omit<JudgedWrite, 'effect'>): JudgedWrite {
 const named = (path: readonly string[]): string =>
   path.length === 0 ? 'The value' : `The field ${path.join('.').slice(0, 80)}`
 
-/** Why only a later model can judge the write. A page of the next deploy may have made it. */
+/** Why only a later model can validate the write. A page of the next deploy may have made it. */
 export function noveltyOf({ collection, written, effect }: JudgedWrite): string | undefined {
   if (written.value === undefined || effect?.isReadable() !== true) return undefined
   const version = collection.options?.version ?? 1
@@ -43,7 +44,10 @@ export function noveltyOf({ collection, written, effect }: JudgedWrite): string 
   return unknown && `${named(unknown.path)} is not in the server's model.`
 }
 
-/** An entry that is malformed already may stay so in the fields that a write leaves alone. */
+/**
+ * The validation error of a write that breaks its collection's type, schema or size limit. An entry
+ * that is malformed already may stay so in the fields that a write leaves alone.
+ */
 export function misfitOf(
   { collection, before, written, effect }: JudgedWrite,
   onOldIssue?: () => void
@@ -108,7 +112,10 @@ function closedChangeOf(
   )
 }
 
-/** Ask {@link misfitOf} first, since this needs a value that can be read. */
+/**
+ * The permission error of a write that its role does not allow. Call {@link misfitOf} first, since
+ * this needs a value that can be read.
+ */
 export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
   const { collection, id, written, effect } = write
   const type = collection.options?.of as DataType<unknown> | undefined

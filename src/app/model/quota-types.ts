@@ -1,4 +1,4 @@
-/** The public types of the bounds on space. */
+/** The public types of storage quotas. */
 
 /** The option `space` of a model. With `{}`, space is counted, and only `setSpace` bounds it. */
 export interface SpaceBounds {

@@ -1,4 +1,7 @@
-/** An app's declaration of who may do what, its checks, and the answers that follow from it. */
+/**
+ * Role-based access control: an app's declaration of who may do what, its checks, and the answers
+ * that follow from it.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { userOfId } from '../../store/support/own-id.ts'

@@ -25,7 +25,7 @@ interface Validated {
 const trialsMax = 64
 
 /**
- * Of two bad quantities in a map, a user may mend one and leave the other as it is. `onOldIssue` is
+ * Of two bad quantities in a map, a user may fix one and leave the other as it is. `onOldIssue` is
  * called if the entry stays invalid in that way.
  */
 export function newIssueOf(
@@ -83,7 +83,7 @@ function untouchedPlaces(before: Validated, after: Validated): ReadonlySet<strin
 /**
  * True for a rule across the fields of a record that was broken already, as by a booking that ends
  * before it starts. Its issue names no field. But if another value of a changed field would satisfy
- * the rule, that proves that the write has touched the bad part without mending it.
+ * the rule, that proves that the write has touched the bad part without fixing it.
  */
 function isOldRefinement(rules: Rules, issue: Issue, before: Validated, after: Validated): boolean {
   const { path, message, isRefinement } = issue
@@ -116,8 +116,8 @@ function extremesOf(part: unknown): readonly unknown[] {
 
 /**
  * A validator skips the refinements of an object while one of its fields is outside its enum. So the
- * write is judged with each allowed value in that field, and refused only if it adds an issue with
- * all of them. A single stand-in, such as the field's default, could refuse allowed work.
+ * write is validated with each allowed value in that field, and refused only if it adds an issue
+ * with all of them. A single stand-in, such as the field's default, could refuse allowed work.
  */
 function maskedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
   let pairs = [[before.value, after.value]]

@@ -26,7 +26,7 @@ export interface CollectionDeclaration<Value = unknown> {
   readonly schema?: StandardSchemaV1
   /**
    * Demands that the whole entry fits `schema` after each write. An entry that is older than the
-   * schema, and breaks it, then takes only a delete or an edit that mends it.
+   * schema, and breaks it, then takes only a delete or an edit that fixes it.
    * @default false: a write may leave a bad part as it is
    */
   readonly strictSchema?: boolean

@@ -1,6 +1,6 @@
 /**
- * Positions: texts that sort, and between any two of which there is another. A position is a path
- * of keys of `fractional-indexing`.
+ * Fractional indexing: a position is a text that sorts, and between any two there is another. A
+ * position is a path of keys of `fractional-indexing`.
  *
  * - A key alone grows with every few inserts at one place. A path goes one level down instead,
  *   where it counts in whole numbers.

@@ -1,6 +1,7 @@
 /**
- * The last actions that this device has sent. An answered action leaves its inbox, so no spare copy
- * has it. If a restore takes its effects, only these rows have what the user had entered.
+ * A journal of the last actions that this device has sent. An answered action leaves its inbox, so
+ * no retained write of the outbox has it. If a restore loses its effects, only this journal has
+ * what the user had entered.
  */
 import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -40,7 +41,7 @@ const readsAtOnce = 16
 
 export class KeptActions implements Journal {
   readonly #environment: JournalEnvironment
-  /** The latest first. They are read when they are first needed, and changes take turns. */
+  /** The latest first. They are loaded lazily, and changes are serialised on this promise. */
   #rows: Promise<readonly Row[]> | undefined
 
   constructor(environment: JournalEnvironment) {

@@ -106,7 +106,7 @@ function begin(
   return { peer, who, head: { cluster: peer.cluster, user: who.user, list, readAt: Date.now() } }
 }
 
-/** A device would take the back end's old copy for news, and hide the entries that it lacks. */
+/** A device would take the back end's old copy for newer, and hide the entries that it lacks. */
 async function fromOwners<Result extends { readonly from: Source }>(
   reading: Promise<Result>
 ): Promise<Result> {

@@ -1,6 +1,6 @@
 /**
- * The loop that works off stored work. The items of one *lane* run one after the other, and lanes
- * run side by side, so a lane that keeps failing holds up no other.
+ * A work queue that is partitioned into *lanes*. The items of one lane run in order, and lanes run
+ * concurrently, so a lane that keeps failing blocks no other.
  */
 import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
@@ -16,7 +16,7 @@ export interface LanesParts {
   readonly surroundings: Surroundings
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
-  /** Runs at a time in each group. So a silent mail server takes no turn from a webhook. */
+  /** The concurrency of each group. So a silent mail server delays no webhook. */
   readonly atOnce: number
   readonly groupOf?: (lane: string) => string
   readonly backoff: Backoff

@@ -1,6 +1,6 @@
 /**
- * Works off a list in the cluster, with the loop of background jobs. The work outlives a crash, and
- * any back end goes on with it. Several may do one entry at once.
+ * A durable work queue on a list in the cluster, with at-least-once processing. The work outlives a
+ * crash, and any back end resumes it. Several back ends may process one entry at once.
  */
 import type { CodecCollection } from '../../store/api/collections.ts'
 import { Lanes, type Lane } from './lanes.ts'

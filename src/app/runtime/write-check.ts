@@ -1,4 +1,7 @@
-/** What a back end needs of its peer to check the writes of clients (`dynamo/core/write-check.ts`). */
+/**
+ * Installs a back end's write validator and change capture on its peer
+ * (`dynamo/core/write-check.ts`).
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hooksOf, type EngineView } from '../../store/extension/hooks.ts'
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
@@ -10,13 +13,15 @@ import type { EntryWrite } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 
-/** From now on, the peer asks `judge` before it coordinates the put of a client. */
+/** From now on, the peer calls this validator before it coordinates the put of a client. */
 export function checkWrites(peer: Peer, judge: Judge | undefined): void {
   requireEngine(peer)
   hooksOf(peer).judge = judge
 }
 
-/** From now on, the peer stores the notes of `noter` with each write that it coordinates. */
+/**
+ * From now on, the peer stores the change events of `noter` with each write that it coordinates.
+ */
 export function noteWrites(peer: Peer, noter: Noter | undefined): void {
   requireEngine(peer)
   hooksOf(peer).noter = noter
@@ -32,7 +37,7 @@ type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {
 }
 
 /**
- * The peer's check, if it has one, for a write that it makes on behalf of somebody with these
+ * The peer's validator, if it has one, for a write that it makes on behalf of somebody with these
  * grants. The write replaces all `siblings`.
  */
 export function judgeOn(

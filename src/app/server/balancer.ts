@@ -1,4 +1,4 @@
-/** What a load balancer needs of a machine, so that no visitor gets a 502. */
+/** Connection draining and keep-alive behind a load balancer, so that no visitor gets a 502. */
 import type { Server } from 'node:http'
 
 /** A machine that stops serves at least so long, also behind a balancer without health checks. */

@@ -1,4 +1,7 @@
-/** During a deploy, a page from one machine asks the balancer for scripts that another one lacks. */
+/**
+ * Version skew: during a deploy, a page from one machine asks the load balancer for scripts that
+ * another machine lacks. That machine then fetches them from the others.
+ */
 
 /** Marks a request of another machine, which is not passed on again. */
 const askedHeader = 'dynamesh-asked'

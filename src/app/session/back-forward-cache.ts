@@ -1,7 +1,8 @@
 /**
- * Ben opens a receipt by its URL, returns to the app, and is removed from the household. For Back,
- * Chromium keeps even a page with `no-store` in memory, until a cookie of its site changes. So a
- * session changes one whenever its user's rights may have changed, and leaves none behind.
+ * Evicts private pages from the browser's back/forward cache. Ben opens a receipt by its URL,
+ * returns to the app, and is removed from the household. For Back, Chromium keeps even a page with
+ * `no-store` in memory, until a cookie of its site changes. So a session changes one whenever its
+ * user's rights may have changed, and leaves none behind.
  */
 export function dropPrivatePagesKeptForBack(): void {
   try {

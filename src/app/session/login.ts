@@ -58,7 +58,7 @@ export class Login {
     return account
   }
 
-  /** The ticket of a peer of that account. Each answer of the server is news of the login. */
+  /** The ticket of a peer of that account. Each answer of the server updates the login. */
   async ticket(account: Account, peerId: string, signal: AbortSignal): Promise<string> {
     const ticket = await this.server
       .ticket(account.user, peerId, signal)

@@ -1,6 +1,6 @@
 /**
- * One origin may have several apps, such as `/shop/` and `/club/`. A page knows its own by the URL
- * of its sessions.
+ * Namespaces the browser's storage by app. One origin may have several apps, such as `/shop/` and
+ * `/club/`. A page knows its own by the URL of its sessions.
  *
  * Both may call their cluster `app`. The one that this browser has met first keeps the plain names
  * for its databases, and a later one gets a suffix. An app that moves to another URL still has its

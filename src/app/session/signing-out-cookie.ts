@@ -1,6 +1,7 @@
 /**
- * Ada signs out offline, so her login's cookie stays valid until a page can call `logOut`. The
- * server would render her rows for whoever opens the app next. This cookie tells it not to.
+ * A cookie that marks a pending sign-out. Ada signs out offline, so her login's cookie stays valid
+ * until a page can call `logOut`. The server would render her rows for whoever opens the app next.
+ * This cookie tells it not to.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { utf8 } from '../../store/support/text.ts'

@@ -1,7 +1,8 @@
 /**
- * How a guard before `sessionHandler` says that nobody is logged in. Any other answer that is not
- * the handler's counts as offline: a hotel's page, a proxy's error, a page about maintenance,
- * the 404 of a deploy, or what a service worker makes up without a network.
+ * Recognises the responses by which an authentication middleware before `sessionHandler` says that
+ * nobody is logged in. Any other answer that is not the handler's counts as offline: a hotel's
+ * page, a proxy's error, a page about maintenance, the 404 of a deploy, or what a service worker
+ * makes up without a network.
  *
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
  * to the next person at her computer, so an answer that could be both ends the login.
@@ -23,6 +24,7 @@ const jsonOfGuards = [
   /authenticated":\s*false|un(authenticated|authori[sz]ed)|not[ _-]?auth|auth\w{0,20}[ _-]required/i,
   /(\b|_|is)(log|logged|sign|signed)[ _-]?(in|out)(?!g)|(session|token)[ _-](has )?expired/i
 ]
+/** A password field, or a title such as "Sign in". */
 const pagesOfGuards = [
   /<input\s[^<>]*\btype=["']?password/i,
   /<title[^<>]*>[^<]{0,200}\b(log|sign)[ -]?in\b/i
@@ -31,7 +33,7 @@ const pagesOfGuards = [
 /** For an answer to `GET url` that names no user. */
 export function isTurnedAway({ response, text, fields }: Answer, url: string): boolean {
   const { code } = Object(fields['error']) as { code?: unknown }
-  // The handler's own 403 is for a page of another site, and no new login mends that.
+  // The handler's own 403 is for a page of another site, and no new login fixes that.
   if (typeof code === 'string' && code.startsWith('ERR_')) return false
   if (turnedAwayStatuses.includes(response.status) || isLedAway(response, url)) return true
   if (isOutage(response)) return false

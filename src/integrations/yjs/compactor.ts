@@ -1,7 +1,7 @@
 /**
- * Keeps a log short. It stores a snapshot of some records under a new name, waits until that is
- * safe, and only then deletes exactly those records, with the contexts that it has read. So it
- * needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
+ * Log compaction. It stores a snapshot of some records under a new name, waits until that is safe,
+ * and only then deletes exactly those records, with the contexts that it has read. So it needs no
+ * lock: a crash, a second compactor or a late save leaves duplicates at worst.
  *
  * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
  * edits that the owners have refused.

@@ -84,7 +84,7 @@ export class Edits {
     saver.flush()
   }
 
-  /** The reader has news. */
+  /** The reader has an update. */
   read(): void {
     const { isCurrent } = this.#others.reader
     const hasCaughtUp = isCurrent && !this.#wasCurrent

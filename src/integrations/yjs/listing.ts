@@ -42,7 +42,7 @@ export class Listing {
     return this.#stage === 'listed'
   }
 
-  /** The reader has news. */
+  /** The reader has an update. */
   changed(): void {
     const { items } = this.#parts
     const { key, editions } = this.#reader

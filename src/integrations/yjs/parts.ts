@@ -1,4 +1,4 @@
-/** What the reader, the saver and the compactor of one document share. */
+/** The dependencies that the reader, the saver and the compactor of one document share. */
 import type { Doc } from 'yjs'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Failures } from './failures.ts'

@@ -1,7 +1,7 @@
 /**
  * Applies what is stored of a document to its `Doc`: the records of the log that the key counts,
- * and the values of the key itself, where 817c4ac saves the whole document. Both are watched, so
- * they come from the disk while the device is offline, and have its unsent edits.
+ * and the values of the key itself, where release 0.1.0 saves the whole document. Both are watched,
+ * so they come from the disk while the device is offline, and have its unsent edits.
  */
 import { applyUpdate, getState, transact } from 'yjs'
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -245,9 +245,9 @@ export class Reader {
   }
 
   /**
-   * A device may know only the key, because 817c4ac has read it, or only a part of the log, because
-   * the document was made offline. A watch of what it does not know waits in silence. So reads find
-   * out whether more can come, and if not, the document is what the device has.
+   * A device may know only the key, because release 0.1.0 has read it, or only a part of the log,
+   * because the document was made offline. A watch of what it does not know waits in silence. So
+   * reads find out whether more can come, and if not, the document is what the device has.
    */
   async #settleForKept(): Promise<void> {
     const { peer, key, log, surroundings, signal } = this.#parts

@@ -1,6 +1,6 @@
 /**
- * Time, chance and sizes, as the sync of a document uses them. Tests bring their own, so that a
- * seed decides a run and short runs compact.
+ * The injected environment of a document's sync: time, randomness and sizes. Tests bring their own,
+ * so that a seed decides a run and short runs compact.
  */
 
 export interface Surroundings {

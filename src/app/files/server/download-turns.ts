@@ -1,6 +1,6 @@
 /**
- * Bounds the open downloads of each reader. One beyond the bound waits for its turn, because a page
- * asks for all its pictures at once, and an `<img>` never tries again.
+ * A semaphore for the open downloads of each reader. A download beyond the limit waits for a
+ * permit, because a page asks for all its pictures at once, and an `<img>` never tries again.
  *
  * A program that packs an album may ask for all files before it reads the first. It would wait for
  * itself, so it is refused once all its open downloads stand still.

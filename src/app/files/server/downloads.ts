@@ -1,4 +1,4 @@
-/** Gives files, with the conditions and the ranges of RFC 9110, and bounds the open answers. */
+/** Serves files, with the conditional and range requests of RFC 9110, and limits open responses. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
 import { DownloadTurns, type Reader, type Turn } from './download-turns.ts'
@@ -72,7 +72,10 @@ export class Downloads {
     return new Response(body, { status: range === undefined ? 200 : 206, headers })
   }
 
-  /** Has a turn while the stream is open, and ends it when its client leaves or stops reading. */
+  /**
+   * Holds a permit while the stream is open, and releases it when its client leaves or stops
+   * reading.
+   */
   async #bounded(
     request: Request,
     reader: Reader,

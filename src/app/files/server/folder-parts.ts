@@ -1,6 +1,6 @@
 /**
- * Unfinished uploads in a folder. What has arrived of a file lies below `.parts`, and its length is
- * the offset at which the device goes on. It is flushed and checked only when it is whole, so a
+ * Resumable uploads into a folder. What has arrived of a file lies below `.parts`, and its length
+ * is the offset at which the device goes on. It is flushed and checked only when it is whole, so a
  * power failure can cost an upload its beginning, and cannot store a wrong file.
  */
 import { createHash } from 'node:crypto'

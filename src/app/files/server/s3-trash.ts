@@ -1,6 +1,7 @@
 /**
- * Deleted files in a bucket. The continuous backup does not copy that bucket, so a deleted file
- * waits here for the backup's retention, and `dynamesh undo` can bring it back. No route reads it.
+ * Soft deletes of files in a bucket. The continuous backup does not copy that bucket, so a deleted
+ * file waits here for the backup's retention, and `dynamesh undo` can bring it back. No route reads
+ * it.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { FileStorage } from './file-storage.ts'

@@ -1,9 +1,9 @@
 /**
- * Bounds the bytes of each user. The storage is listed once a minute for a user, and an upload
- * counts from its beginning, so uploads that run together cannot pass the bound. But only stored
- * files refuse a new one: an upload that stands still is dropped when its room is needed.
+ * The storage quota of each user's files. The storage is listed once a minute for a user, and an
+ * upload reserves its bytes from its beginning, so concurrent uploads cannot exceed the quota. But
+ * only stored files refuse a new one: a stalled upload is dropped when its space is needed.
  *
- * A file in a team that has a bound counts against that bound, and not against the user's.
+ * A file in a team that has a quota counts against that quota, and not against the user's.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

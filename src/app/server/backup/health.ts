@@ -1,4 +1,4 @@
-/** What a monitor learns of the backup. Anybody may ask, so it names no bucket and no path. */
+/** The health check of the backup. Anybody may ask, so it names no bucket and no path. */
 import type { BackupStatus } from '../../../store/api/backup.ts'
 
 /** A backup that is still starting after this time cannot keep up. */
