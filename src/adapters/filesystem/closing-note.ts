@@ -1,12 +1,12 @@
 /**
- * Records the log lengths when a database is closed. Without this, a log that was cut short later
- * looks like one that a crash left.
+ * The clean-shutdown marker, which records the log lengths when a database is closed. Without it, a
+ * log that was truncated later looks like one that a crash left.
  *
- * LevelDB never writes to a log again after it was closed, so an old note stays true and need not
- * be removed. A missing or damaged note is ignored.
+ * LevelDB never writes to a log again after it was closed, so an old marker stays true and need not
+ * be removed. A missing or damaged marker is ignored.
  *
- * The note also names the files that it was left in, so that a copy of the folder can be told from
- * the original.
+ * The marker also identifies the files that it was left in, so that a copy of the folder can be
+ * told from the original.
  */
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,10 +20,10 @@ const KEY = Buffer.from(closingFile)
 /** Acknowledged bytes by the name of the log. */
 export type LogLengths = ReadonlyMap<string, number>
 
-/** A note is a list of these. Earlier releases write and read only the first two parts. */
+/** A marker is a list of these. Earlier releases write and read only the first two parts. */
 type Line = readonly [log: string, bytes: number, files?: string]
 
-/** Leaves the note in the database at `path`. */
+/** Writes the marker into the database at `path`. */
 export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
   // A new file: a snapshot of hard links shares the old one.
   await rm(join(path, closingFile), { force: true })

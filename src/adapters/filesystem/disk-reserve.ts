@@ -2,8 +2,8 @@
  * The share of its disk that a storage leaves free, so that a full disk still takes deletes.
  *
  * Uploads and logs on the same disk heed no reserve. So once the disk runs low, half of the reserve
- * is held in a file. When they have taken the rest, that file is cut by as much as the storage
- * needs. Given up at once, its room would go to a log that keeps growing.
+ * is held in a ballast file. When they have taken the rest, that file is cut by as much as the
+ * storage needs. Given up at once, its room would go to a log that keeps growing.
  */
 import { randomBytes } from 'node:crypto'
 import { rm, stat, truncate, writeFile } from 'node:fs/promises'

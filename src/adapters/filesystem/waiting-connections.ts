@@ -1,8 +1,8 @@
 /**
- * Lets the storage give way while new connections wait. Node.js accepts one in each round of its
- * loop. After a deploy a thousand tabs connect, and the start's own work makes a round take 80 ms.
- * A health check would then wait behind them for ten seconds. That work moves on by scans and
- * commits, so without those the rounds are short.
+ * Lets the storage yield to the event loop while new connections wait. Node.js accepts one in each
+ * round of its loop. After a deploy a thousand tabs connect, and the start's own work makes a round
+ * take 80 ms. A health check would then wait behind them for ten seconds. That work moves on by
+ * scans and commits, so without those the rounds are short.
  *
  * A process has one loop, so all its storages share this state.
  */

@@ -6,7 +6,7 @@ import type { Identity } from '../../dynamo/ports/identity.ts'
 import { ed25519Identity } from './ed25519-identity.ts'
 
 /**
- * Cost of one guess (16 MiB, some 50 ms): a stranger who is dialled sees a ticket, and could try
+ * Cost of one guess (16 MiB, some 50 ms): an attacker who is dialled sees a ticket, and could try
  * secrets against its signature. It runs in slices to keep a page responsive.
  */
 const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }

@@ -57,7 +57,7 @@ import { readNeighbours } from './read-neighbours.ts'
 const LOCK_WAIT_MS = 1000
 /** After so long without a commit, a long log is moved into the pages. */
 const IDLE_MS = 250
-/** Takes a turn among the commits for a step of that checkpoint. */
+/** Queues a step of that checkpoint among the commits. */
 const IDLE_STEP: Batch = []
 
 /** Options of {@link indexedDbStorage}. */

@@ -13,7 +13,7 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-/** Gathers the reads of one turn of the event loop's microtasks. */
+/** Batches the reads of one turn of the event loop's microtasks. */
 export class ReadGroup {
   readonly #readAll: (keys: readonly Uint8Array[]) => Promise<readonly Found[]>
   #keys: Uint8Array[] = []

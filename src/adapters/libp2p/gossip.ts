@@ -1,5 +1,5 @@
 /**
- * Gossipsub on one topic per cluster, for news that may get lost.
+ * Gossipsub on one topic per cluster, for updates that may get lost.
  *
  * The settings matter in small clusters. By default gossipsub scores down peers that share an IP
  * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Messages travel

@@ -105,14 +105,14 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
     addresses: { listen: [], announce: [...options.announce] },
     connectionEncrypters: [joiningNoise(transports.noise)],
     streamMuxers: [presumingStreams(sturdyYamux(), Object.values(laneProtocols))],
-    // The network enforces its own limits: libp2p's would refuse members while strangers hold the
-    // slots.
+    // The network enforces its own limits: libp2p's would refuse members while pending connections
+    // hold the slots.
     connectionManager: {
       maxConnections: connectionsMax + clientsMax * connectionsOfPeerMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,
-      // Only an upper bound: the dialler and the stranger slots have shorter timeouts.
+      // Only an upper bound: the dialler and the pending connections have shorter timeouts.
       addressDialTimeout: 2 * patientDialMs,
       inboundUpgradeTimeout: handshakeMs,
       reconnectRetries: 0

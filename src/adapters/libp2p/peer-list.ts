@@ -2,9 +2,9 @@
  * `dynamesh.json`, in which a web server says where its peers are:
  * `{ "join": ["/dns4/edge.example/tcp/443/wss"] }`.
  *
- * An entry that is only `/p2p/12D3Koo…` means WebSockets at the host, port and path of the URL. An
- * server names itself like that. So it need not know the name of its proxy, and tells strangers
- * no inner address.
+ * An entry that is only `/p2p/12D3Koo…` means WebSockets at the host, port and path of the URL. A
+ * server names itself like that. So it need not know the name of its proxy, and tells
+ * unauthenticated clients no inner address.
  */
 import { memberAddressesMax, peerListBytesMax } from '../../dynamo/core/limits.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'

@@ -1,6 +1,6 @@
 /**
  * What differs between platforms: the transports to use, how many connections they support, and how
- * to wait for the end of a turn.
+ * to wait for the end of a turn of the event loop.
  */
 import type { Connection, Libp2p, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -162,7 +162,7 @@ export interface MeshNeeds {
   /** True for peers that may receive gossip. */
   readonly isAdmitted: (peer: PeerId) => boolean
   readonly isClient: (peer: PeerId) => boolean
-  /** Judges a message that `from` has forwarded. */
+  /** Validates a message that `from` has forwarded. */
   readonly gossiped: (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
   /** A relay has given this peer a further address. */
   readonly reserved: () => void

@@ -1,6 +1,6 @@
 /**
- * Tells that a row is absent without asking the engine. A put of a new key would otherwise make two
- * lookups that find nothing.
+ * Negative lookups by a Bloom filter: tells that a row is absent without asking the engine. A put
+ * of a new key would otherwise make two lookups that find nothing.
  *
  * A filter of all keys is built by a scan in the background, once such lookups have cost about as
  * much as the scan will. The same rule replaces a filter that has filled up. A row that the filter

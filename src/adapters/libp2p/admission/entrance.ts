@@ -1,7 +1,4 @@
-/**
- * What a listening peer says to those who are not admitted yet, and what it tells its operator
- * about them.
- */
+/** What a listening peer answers to unauthenticated requests, and what it logs about them. */
 import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
 import { ownPeerList } from '../peer-list.ts'
@@ -62,7 +59,7 @@ export class PeerEntrance implements Entrance {
     return false
   }
 
-  /** Each reason is told once, so that strangers cannot fill the log. */
+  /** Each reason is logged once, so that unauthenticated peers cannot fill the log. */
   #tell(message: string, reason: string): void {
     if (!this.#told.has(reason)) this.#options.logger?.warn(message, { reason })
     this.#told.add(reason)

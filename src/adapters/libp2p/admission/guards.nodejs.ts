@@ -123,8 +123,8 @@ function withListeners(
 
 /**
  * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for
- * no turn and may not become WebSockets. Every client asks before it reconnects, and a crowd would
- * otherwise come back no faster than strangers may make handshakes.
+ * no handshake permit and may not become WebSockets. Every client asks before it reconnects, and a
+ * crowd would otherwise come back no faster than unauthenticated peers may make handshakes.
  */
 const listReaders = new WeakSet<Duplex>()
 
@@ -150,7 +150,7 @@ function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Strange
     for (const part of early.splice(0)) if (!socket.destroyed) push(part)
   }
   socket.push = (part: Uint8Array | null) => {
-    // The client hung up before its turn.
+    // The client hung up while it was queued.
     if (part === null) return socket.destroy().readable
     stranger.sent(part.length)
     if (early.push(part) > 1) return true
@@ -234,17 +234,17 @@ interface WebRtcConnection extends EventTarget {
 }
 
 /**
- * Interval and duration of polling the bytes that a stranger has sent over WebRTC, which has no
- * per-message event. By the end the stranger is admitted or disconnected.
+ * Interval and duration of polling the bytes that an unauthenticated peer has sent over WebRTC,
+ * which has no per-message event. By the end the peer is admitted or disconnected.
  */
 const lookMs = { every: 100, within: 20_000 } as const
-/** Shorter than for a socket, because a slow stranger cannot be told from a silent one here. */
+/** Shorter than for a socket, because a slow peer cannot be told from a silent one here. */
 const webRtcHandshakeMs = 10_000
 
 /**
  * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds,
  * and its source may be spoofed. A refused client retries by itself. Once it has answered, the
- * usual limits for strangers apply.
+ * usual limits for pending connections apply.
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
   /** The listeners for IPv4 and IPv6 share a port. */
@@ -298,7 +298,7 @@ async function mustBeFree(host: string, port: number): Promise<void> {
   }
 }
 
-/** Reports received bytes for as long as the other end may still be a stranger. */
+/** Reports received bytes for as long as the other end may still be unauthenticated. */
 function countBytes(connection: WebRtcConnection, stranger: Stranger): NodeJS.Timeout {
   let before = 0
   const look = async (): Promise<void> => {

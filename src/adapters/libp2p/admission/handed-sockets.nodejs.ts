@@ -1,6 +1,6 @@
 /**
  * WebSockets whose request another HTTP server of this process has read, such as that of an app.
- * They get the same slots, turns and bounds as the strangers at the peer's own port.
+ * They get the same connection and rate limits as unauthenticated peers at the peer's own port.
  */
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'

@@ -1,10 +1,11 @@
 /**
- * Rate-limits handshakes with strangers, so that members are still served. Each takes 7 to 18 ms of
- * a peer's only thread, and can cost an attacker almost nothing. The priority is: addresses that
- * members came from, then those that were passed over before, then those without a recent turn.
- * Among equals the newest goes first, because the oldest are about to time out.
+ * Rate-limits the handshakes of unauthenticated peers, with fair queueing, so that members are
+ * still served. Each takes 7 to 18 ms of a peer's only thread, and can cost an attacker almost
+ * nothing. The priority is: addresses that members came from, then those that were passed over
+ * before, then those without a recent handshake. Among equals the newest goes first, because the
+ * oldest are about to time out.
  *
- * An address may be that of a proxy. Its turn goes to the client that has the fewest connections
+ * An address may be that of a proxy. Its permit goes to the client that has the fewest connections
  * waiting, and to that client's newest and oldest in alternation: somebody who keeps connecting
  * would always be the newest.
  */
@@ -30,18 +31,18 @@ export class HandshakeTurns {
   readonly #clock: Clock
   readonly #isFamiliar: (host: string) => boolean
   readonly #waiting = new Map<string, Set<Waiter>>()
-  /** When addresses had their last turn. */
+  /** When addresses had their last handshake. */
   readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
   /**
-   * Addresses that got no turn. They have priority next time, so a newcomer does not depend on
+   * Addresses that got no permit. They have priority next time, so a newcomer does not depend on
    * luck.
    */
   readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
   /** The time until which started handshakes have used up the rate limit. */
   #paidUntilMs = 0
-  /** Addresses whose last turn went to their newest connection. */
+  /** Addresses whose last permit went to their newest connection. */
   readonly #hadNewest = new RecentMap<string, true>(familiarHostsMax)
-  /** When peers last gave their turn back. */
+  /** When each peer's permit was last refunded. */
   readonly #admittedMs = new RecentMap<string, number>(familiarHostsMax)
   #cancelTimer: (() => void) | undefined
 
@@ -51,8 +52,8 @@ export class HandshakeTurns {
   }
 
   /**
-   * Calls `begin` at this stranger's turn, at once under low load. Returns a function that cancels
-   * the wait.
+   * Calls `begin` when this connection gets a permit, which is at once under low load. Returns a
+   * function that cancels the wait.
    */
   wait(host: string, begin: () => void, client = ''): () => void {
     const waiter = { client, begin }
@@ -64,7 +65,7 @@ export class HandshakeTurns {
 
   /**
    * A handshake has ended with an admitted peer, so the next may begin. A peer that connects again
-   * and again earns no more turns.
+   * and again earns no further refunds.
    */
   giveBack(peer: string): void {
     const nowMs = this.#clock.monotonicMs()

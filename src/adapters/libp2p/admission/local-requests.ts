@@ -18,15 +18,15 @@ export interface HttpRequest {
 
 /**
  * What shows that the request comes from elsewhere, or `undefined` if nothing does. It quotes
- * nothing that a stranger wrote.
+ * nothing that the sender wrote.
  */
 export function signOfElsewhere({ headers, socket }: HttpRequest): string | undefined {
   const { host = '', origin } = headers
   if (proxyHeaderAmong(Object.keys(headers)) !== undefined)
     return 'it has a header that a proxy adds, such as X-Forwarded-For'
   if (!isLoopbackOrigin(`http://${host}`)) return 'its Host header names another machine'
-  // A stranger can ask a proxy for "localhost" too, but nginx's `$host` then passes it on without a
-  // port.
+  // An attacker can ask a proxy for "localhost" too, but nginx's `$host` then passes it on without
+  // a port.
   if (!/:\d+$/.test(host) && socket.localPort !== 80)
     return 'its Host header has no port, as behind a proxy'
   return origin === undefined || isLoopbackOrigin(origin)

@@ -1,4 +1,4 @@
-/** Who is behind a connection that has passed a reverse proxy. */
+/** Finds the client's address behind a reverse proxy, from `X-Forwarded-For`. */
 import { BlockList, isIP } from 'node:net'
 import { hostText } from '../addresses.ts'
 import type { Forwarded } from './strangers.ts'

@@ -1,18 +1,18 @@
 /**
- * Slots for strangers, that is, connections not yet admitted: silent sockets, half-finished
- * handshakes, hellos that never come.
+ * Limits *pending connections*, whose peers are not authenticated yet: silent sockets,
+ * half-finished handshakes, hellos that never come. The names of the limits call them strangers.
  *
- * They are bounded in total and per address, separately from members. At the limit, the oldest
+ * They are limited in total and per address, separately from members. At the limit, the oldest
  * connection of the busiest address is closed. An honest newcomer needs only a moment, so hoarding
  * slots locks nobody out. Addresses that members came from, and connections whose handshake has
- * begun, are spared while they hold at most half of the slots. Each stranger may send only a
+ * begun, are spared while they hold at most half of the slots. Each connection may send only a
  * little, because libp2p buffers unread data.
  *
  * Behind a proxy all come from one address. If the operator trusts the proxy, the address that it
- * names counts instead. Otherwise that name only decides who gets a turn and who loses a slot among
- * those of the proxy, so a lie gains nothing. Connections that wait for their turn never push out
- * one whose handshake has begun: somebody who reopens each socket that was closed would otherwise
- * turn over all slots in a moment.
+ * names counts instead. Otherwise that name only decides whose handshake is next and who loses a
+ * slot among those of the proxy, so a lie gains nothing. Queued connections never evict one whose
+ * handshake has begun: somebody who reopens each socket that was closed would otherwise turn over
+ * all slots in a moment.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -38,9 +38,9 @@ const fewPlaces = 4
 export interface Stranger {
   /** Starts the silence and handshake timeouts, which run until the connection is secured. */
   owesHandshake(): void
-  /** Counts bytes received from the stranger. */
+  /** Counts bytes received on the connection. */
   sent(bytes: number): void
-  /** Calls `listen` when the stranger's handshake may start. */
+  /** Calls `listen` when the connection's handshake may start. */
   speaks(listen: () => void, forwarded?: Forwarded): void
   /** The socket was closed. */
   left(): void
@@ -65,7 +65,7 @@ interface Place {
   bytes: number
   /** Its handshake has begun. */
   isHeard: boolean
-  /** When it last sent something, or got its turn. */
+  /** When it last sent something, or its handshake began. */
   activeMs: number
   waitNoLonger: () => void
   cancelTimeout: () => void
@@ -128,8 +128,8 @@ export class Strangers {
   }
 
   /**
-   * Frees the slot of an admitted peer. Its handshake was no stranger's, so a crowd that comes back
-   * after a restart is not rate-limited.
+   * Frees the slot of an admitted peer. Its handshake is refunded, so a crowd that comes back after
+   * a restart is not rate-limited.
    */
   admitted(address: string, port: number, peer?: string): void {
     const places = this.#at(address, port)
@@ -152,7 +152,7 @@ export class Strangers {
     if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
   }
 
-  /** Those that wait and those that are heard have a limit each. */
+  /** Queued connections and those in their handshake have a limit each. */
   #limitHost({ host, isHeard }: Place): void {
     const alike = [...(this.#hosts.get(host) ?? [])].filter(place => place.isHeard === isHeard)
     if (alike.length > strangersOfHostMax) this.#end(oldest(alike))

@@ -3,7 +3,7 @@
  * and a tab that is a member must reach each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
  *
  * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
- * strangers and ends the socket.
+ * pending connections and ends the socket.
  */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'

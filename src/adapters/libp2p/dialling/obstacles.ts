@@ -1,6 +1,6 @@
 /**
- * Why a peer, or an address to join by, is not reached directly. Worked out when a dial fails, so
- * that reading it costs nothing.
+ * Diagnoses why a peer, or an address to join by, is not reached directly. Worked out when a dial
+ * fails, so that reading it costs nothing.
  */
 import type { Connection } from '@libp2p/interface'
 import { membersMax } from '../../../dynamo/core/limits.ts'

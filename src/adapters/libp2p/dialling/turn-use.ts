@@ -1,4 +1,4 @@
-/** Which path a WebRTC connection has taken. */
+/** Tells whether a WebRTC connection goes through a TURN server. */
 import type { Connection } from '@libp2p/interface'
 import { optionalPart } from '../patches/private-parts.ts'
 import { optionalMemberParts } from '../patches/member-parts.ts'

@@ -1,6 +1,6 @@
 /**
- * Joins the pieces of a message of Noise without a new buffer, which would cost more than
- * encrypting it (see `dynamo/core/bytes/scratch.ts`).
+ * Concatenates the chunks of a Noise message in a scratch buffer. A new buffer would cost more than
+ * encrypting the message (see `dynamo/core/bytes/scratch.ts`).
  */
 import { Writer } from '../../../dynamo/core/bytes/codec.ts'
 

@@ -120,7 +120,7 @@ function withBoundedAnswers(connection: MessageStream): MessageStream {
 /** Streams of admitted connections. They are all that a connection shows of its muxer. */
 const trustedStreams = new WeakSet<Stream>()
 
-/** Makes the muxer abort the connection if a stranger sends too many frames. */
+/** Makes the muxer abort the connection if an unauthenticated peer sends too many frames. */
 function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
   const taker = requiredPart<FrameTaker>(requiredParts.muxer, muxer)
   const handleFrame = taker.handleFrame.bind(muxer)

@@ -1,8 +1,9 @@
 /**
- * libp2p proposes a protocol, and waits a round trip for the other end to agree. It does so for the
- * encryption of a connection, and again for each stream. A peer has only one protocol to propose,
- * so here the proposal counts as agreed at once, and the real answer is checked when it comes. The
- * bytes on the wire are the same, so the other end needs no such patch.
+ * Optimistic protocol negotiation. libp2p proposes a protocol, and waits a round trip for the other
+ * end to agree. It does so for the encryption of a connection, and again for each stream. A peer
+ * has only one protocol to propose, so here the proposal counts as agreed at once, and the real
+ * answer is checked when it comes. The bytes on the wire are the same, so the other end needs no
+ * such patch.
  */
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'

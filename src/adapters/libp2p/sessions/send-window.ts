@@ -1,6 +1,7 @@
 /**
- * The bytes that a lane may have in flight: what the link carries in a fraction of a second. Bytes
- * in flight sit in FIFO buffers, so on a slow link a larger window would delay everything else.
+ * Delay-based flow control. The bytes that a lane may have in flight: what the link carries in a
+ * fraction of a second. Bytes in flight sit in FIFO buffers, so on a slow link a larger window
+ * would delay everything else.
  *
  * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the
  * round trip grows a lot, which means queueing. So it finds the link's capacity at any latency.

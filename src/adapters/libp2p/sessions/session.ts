@@ -2,9 +2,10 @@
  * One libp2p connection between two peers: the mutual hello, then its lanes.
  *
  * The dialler opens all streams, so the two ends can never both open one. The dialler says hello
- * first; the other end checks it, and only then says hello itself: a stranger learns nothing from
- * it. Each end answers the other's hello with *admit* or *refuse*. A session is open when this end
- * has admitted and was admitted. Nothing but the hello exchange is accepted until then.
+ * first; the other end checks it, and only then says hello itself: an unauthenticated peer learns
+ * nothing from it. Each end answers the other's hello with *admit* or *refuse*. A session is open
+ * when this end has admitted and was admitted. Nothing but the hello exchange is accepted until
+ * then.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -39,7 +40,7 @@ const helloTimeoutMs = 10_000
 /** How long a refused peer may take to read why. */
 const refusalTimeoutMs = 1_000
 const goodbyeTimeoutMs = 1_000
-/** A stranger may send this much in one frame: a hello and its fields. */
+/** An unauthenticated peer may send this much in one frame: a hello and its fields. */
 const greetingFrameBytesMax = helloBytesMax + 64
 
 /** What a session needs of a libp2p connection. */
@@ -61,7 +62,7 @@ export interface SessionConnection {
 export interface SessionEvents {
   /** This end's hello. See `NetworkHandlers.hello`. */
   hello(admitted: PeerId | undefined): Hello
-  /** Judges the other end's hello; called once. */
+  /** Validates the other end's hello; called once. */
   judge(session: Session, hello: Hello): Admission
   opened(session: Session): void
   frame(session: Session, lane: LaneName, frame: Uint8Array): void
