@@ -19,7 +19,7 @@ export const backupCommand: Command = {
   description: [
     'The peer keeps serving. The file has its copies, deletes and undelivered writes, but no key pair and no secret. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup. With - as FILE, the backup goes to standard output.',
     'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.',
-    'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as it is at one moment.'
+    'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as a consistent snapshot.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: { ...localFlags, ...commonFlags },

@@ -32,7 +32,7 @@ export const planCommand: Command = {
       kind: 'list',
       isName: true,
       value: 'NAME',
-      help: 'Zone of the new peers; given more than once, they take turns.'
+      help: 'Zone of the new peers; given more than once, the zones are assigned round-robin.'
     },
     'not-durable': { kind: 'switch', help: 'The new peers are not durable, as tabs are.' },
     ...accessFlags,

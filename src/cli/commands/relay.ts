@@ -53,7 +53,7 @@ export const relayCommand: Command = {
     proxy: {
       kind: 'list',
       value: 'NETWORK',
-      help: 'Address or network of a proxy whose X-Forwarded-For is believed; may be repeated. Default: this machine.'
+      help: 'Address or network of a proxy whose X-Forwarded-For is trusted; may be repeated. Default: this machine.'
     },
     ...Object.fromEntries(limitNames.map(limit => [flagName(limit), limitFlag(limit)])),
     ...commonFlags

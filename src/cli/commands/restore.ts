@@ -24,7 +24,7 @@ export const restoreCommand: Command = {
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
     'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.',
-    'With --at in place of FILE, it reads that moment of the continuous backup, from the streams of all its servers, and says which moment it got. --check without a FILE reads the last moment with all files, also while the app runs.'
+    'With --at in place of FILE, it reads that restore point of the continuous backup, from all its servers, and says which point in time it got. --check without a FILE reads the latest restore point with all files, also while the app runs.'
   ],
   arguments: [{ name: 'FILE', required: false }],
   flags: {

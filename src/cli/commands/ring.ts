@@ -17,7 +17,7 @@ export const ringCommand: Command = {
   name: 'ring',
   summary: 'Show who owns what, or where a key lives.',
   description: [
-    'Without KEY: the digest that names the ring (equal on peers with the same view), and how many partitions each peer owns. With KEY: its position, its partition, the owners, and the fallbacks in order.',
+    'Without KEY: the digest that names the ring (equal on peers with the same view), and how many partitions each peer owns. With KEY: its position, its partition, and its preference list: the owners, and the fallbacks in order.',
     keyHelp
   ],
   arguments: [{ name: 'KEY', required: false }],

@@ -18,7 +18,7 @@ export const salvageCommand: Command = {
   description: [
     'For a folder that `dynamesh start` refuses because files are missing or damaged. Without --apply nothing is changed: it tells what would be saved. If you have the missing files, put them back instead.',
     'With --apply the peer can start again with what was saved, and is given the rest by the other owners, where there are any. The old files are kept beside, until you delete them.',
-    'It needs room on the disk for another copy of the rows.'
+    'It needs free disk space for another copy of the rows.'
   ],
   arguments: [],
   flags: {

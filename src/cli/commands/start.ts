@@ -59,7 +59,7 @@ const configFlags: Flags = {
   model: {
     kind: 'text',
     value: 'FILE',
-    help: "The module that exports the app's model. It is run, and each write of a page is checked by it. Without it, a server takes no write from the pages of an app that has a model."
+    help: "The module that exports the app's model. It is run, and each write of a page is validated against it. Without it, a server takes no write from the pages of an app that has a model."
   },
   backup: {
     kind: 'text',
@@ -88,7 +88,7 @@ const configFlags: Flags = {
   proxy: {
     kind: 'list',
     value: 'IP',
-    help: 'Address or network of a reverse proxy whose X-Forwarded-For is believed; may be repeated.'
+    help: 'Address or network of a reverse proxy whose X-Forwarded-For is trusted; may be repeated.'
   },
   'metrics-port': {
     ...portFlag,

@@ -28,7 +28,7 @@ export const statusCommand: Command = {
   name: 'status',
   summary: 'Show how an app or a peer is doing.',
   description: [
-    'State, addresses, connections, what is stored, and hints: writes that wait here for an owner that was away.'
+    'State, addresses, connections, what is stored, and hints: writes that wait here for an owner that was away (hinted handoff).'
   ],
   arguments: [],
   flags: {

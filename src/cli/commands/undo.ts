@@ -38,7 +38,7 @@ export const undoCommand: Command = {
   summary: 'Bring an entry, a list or a team back to what a backup has.',
   description: [
     'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
-    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that moment of the continuous backup.',
+    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that restore point of the continuous backup.',
     'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
     'A file that such an entry names comes back too, from the backup or from --saved-uploads.'
   ],

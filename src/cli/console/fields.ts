@@ -1,4 +1,4 @@
-/** The fields of a question, checked. */
+/** Validates the fields of a request from the console's page. */
 import { fromBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 

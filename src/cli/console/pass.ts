@@ -1,9 +1,9 @@
 /**
- * Guards the routes of `dynamesh browse`.
+ * Bearer-token authentication for the routes of `dynamesh browse`.
  *
- * Other users of this machine can reach a port on loopback too. So each request must have the pass,
- * which is made for one run of the command. The page finds it after the `#` of its address, a part
- * that browsers do not send. It is a header and no cookie, so no other site can have it sent.
+ * Other users of this machine can reach a port on loopback too. So each request must have the
+ * token, which is made for one run of the command. The page finds it in the fragment of its URL,
+ * which browsers do not send. It is a header and no cookie, so no other site can have it sent.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -12,7 +12,7 @@ import type { Refused } from './questions.ts'
 import { commandWords } from '../shell/outcome/command-words.ts'
 import type { PageRoutes } from '../dev/demo/page-server.ts'
 
-/** The JSON for a request that has the pass. `signal` aborts when the page has left. */
+/** The JSON for a request that has the token. `signal` aborts when the page has left. */
 export type BrowseAnswer = (request: IncomingMessage, signal: AbortSignal) => Promise<object>
 
 export function createPass(): string {
@@ -37,8 +37,11 @@ export function behindPass(pass: string, answer: BrowseAnswer): PageRoutes {
   }
 }
 
-const statusOf = ({ code }: StoreError): number =>
-  code === 'ERR_NOT_FOUND' ? 404 : code === 'ERR_FORBIDDEN' ? 403 : 400
+function statusOf({ code }: StoreError): number {
+  if (code === 'ERR_NOT_FOUND') return 404
+  if (code === 'ERR_FORBIDDEN') return 403
+  return 400
+}
 
 const refusalOf = ({ code, message, outcome }: StoreError): Refused => ({
   code,

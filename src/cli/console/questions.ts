@@ -1,6 +1,6 @@
 /**
- * What the console's page asks of `dynamesh browse`, and what it gets. Each question is a `POST` of
- * JSON to `/browse/NAME`. The page imports these types, so this file imports nothing.
+ * The request and response types between the console's page and `dynamesh browse`. Each request is
+ * a `POST` of JSON to `/browse/NAME`. The page imports these types, so this file imports nothing.
  */
 
 /** A data type, as far as a form needs it. `blank` is the value of a new entry. */

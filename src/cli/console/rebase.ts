@@ -1,6 +1,6 @@
 /**
- * Makes the changes of a form to an entry that users have changed since the form was opened. The
- * operator raises 3 likes to 5 while Ada adds one, and the entry has 6.
+ * A three-way merge: applies the changes of a form to an entry that users have changed since the
+ * form was opened. The operator raises 3 likes to 5 while Ada adds one, and the entry has 6.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isSameJson } from '../../store/crdt/dot-store.ts'

@@ -1,4 +1,4 @@
-/** Answers the questions of the console's page (`questions.ts`). */
+/** Handles the requests of the console's page (`questions.ts`). */
 import type { IncomingMessage } from 'node:http'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { valueBytesMax } from '../../dynamo/core/limits.ts'

@@ -75,7 +75,7 @@ function fieldIn({ text }: RecordText, why: string): number | undefined {
     : undefined
 }
 
-/** A line without its closing brace runs into the next record, but is the one to mend. */
+/** A line without its closing brace runs into the next record, but is the one to fix. */
 function placeIn(record: RecordText, offset: number): Place {
   const before = record.text.slice(0, offset)
   const isAfterEnd = (record.text[offset] ?? '{') === '{'

@@ -1,4 +1,4 @@
-/** The bounds of a file that is imported or exported. */
+/** The size limits of a file that is imported or exported. */
 import { valueBytesMax } from '../../dynamo/core/limits.ts'
 
 /** A key may have several values, and JSON may spend six characters on a byte. */

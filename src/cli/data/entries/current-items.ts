@@ -1,4 +1,4 @@
-/** What keys and lists have now, by the word of their owners. */
+/** Reads the current values of keys and lists from their owners. */
 import { timeoutMsMax } from '../../../dynamo/core/limits.ts'
 import { itemKey } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'

@@ -80,7 +80,7 @@ function jsonIn(bytes: Uint8Array): unknown {
   )
 }
 
-/** With --resolve, the edit also replaces what the app cannot read. That mends a wrecked entry. */
+/** With --resolve, the edit also replaces what the app cannot read. That fixes a corrupt entry. */
 function readableOf({ invocation, key }: Putting, format: EntryFormat, all: Siblings): Siblings {
   const { error } = format.read(all)
   if (error === undefined) return all

@@ -1,5 +1,5 @@
 /**
- * Keeps bytes out of the place of an entry or a document, where the app could not read them. `get`
+ * Refuses to overwrite an entry or a document with raw bytes, which the app could not read. `get`
  * shows an entry as JSON, so it is tempting to put edited JSON back.
  */
 import { listIn } from '../../../integrations/yjs/editions.ts'

@@ -1,4 +1,4 @@
-/** Finds the moment that a command's flags name. The command reads the bucket by itself. */
+/** Finds the restore point that a command's flags name. The command reads the bucket by itself. */
 import { backupSettingsOf } from '../../../app/server/backup/options.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { findMoment, type Found } from '../../../platforms/nodejs/backup/restoring.ts'
@@ -15,11 +15,11 @@ export interface OpenMoment {
   readonly location: string
   /** Is there if the server that writes this backup runs on --data. */
   readonly running: BackupAccess | undefined
-  /** What the moment may lack. It grows while the moment is read. */
+  /** What the restore point may lack. The list grows while the backup is read. */
   readonly gaps: readonly string[]
 }
 
-/** The server first sends what is due, and with `damaged` a new copy. */
+/** The server first uploads what is due, and with `damaged` a new snapshot. */
 export async function runningBackup(
   invocation: Invocation,
   terminal: Terminal,

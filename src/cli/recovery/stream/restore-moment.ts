@@ -1,4 +1,7 @@
-/** `dynamesh restore` without a file: checks, unpacks or merges a moment of the continuous backup. */
+/**
+ * `dynamesh restore` without a file: checks, unpacks or merges a restore point of the continuous
+ * backup.
+ */
 import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { fillFolder } from '../../../platforms/nodejs/app-folder/filling.ts'
@@ -103,7 +106,7 @@ async function check({ found, location, running }: OpenMoment, terminal: Termina
   const { sent, status } = running
   if (status.problem !== undefined)
     throw new StoreError(status.problem.code, status.problem.message)
-  // Only the server can tell that the end of its stream has gone.
+  // Only the server can tell that its latest segments are missing.
   if (sent !== undefined && (moment.origin[sent.id] ?? 0) < sent.last)
     throw new StoreError(
       'ERR_BACKUP_CORRUPT',

@@ -1,4 +1,4 @@
-/** The flags that name a moment of a continuous backup. */
+/** The flags that name a restore point of a continuous backup. */
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Flags, Invocation } from '../../shell/invocation/command.ts'
 
@@ -6,7 +6,7 @@ export const momentFlags: Flags = {
   at: {
     kind: 'text',
     value: 'TIME',
-    help: "In place of FILE, a moment of the continuous backup: now, '10 minutes ago' or 2027-03-01T14:30Z. Without a zone, it is this machine's time."
+    help: "In place of FILE, a restore point of the continuous backup: now, '10 minutes ago' or 2027-03-01T14:30Z. Without a zone, it is this machine's time."
   },
   backup: {
     kind: 'text',
@@ -19,7 +19,7 @@ export const momentFlags: Flags = {
   }
 }
 
-/** True for a moment, and false for a file. Only a check takes the last moment without being told. */
+/** True for a restore point, and false for a file. Only a check defaults to the latest one. */
 export function namesMoment(invocation: Invocation, hasFile: boolean, isCheck = false): boolean {
   const flag = Object.keys(momentFlags).find(name => invocation.has(name))
   if (hasFile && flag !== undefined)
@@ -37,10 +37,12 @@ const unitsMs: Readonly<Record<string, number>> = {
   d: 86_400_000,
   w: 7 * 86_400_000
 }
+/** A count and a unit, as in `10 minutes ago`, `1.5h ago` or `an hour ago`. */
 const ago = /^(\d+(?:\.\d+)?|an?) ?([smhdw]|(?:sec|second|min|minute|hour|day|week)s?) ago$/
+/** A day, a time and an optional zone of ISO 8601 in lower case, as in `2027-03-01t14:30z`. */
 const dated = /^(\d{4}-\d\d-\d\d)[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(z|[+-]\d\d:?\d\d)?$/
 
-/** `undefined` for `now`, the last moment. */
+/** `undefined` for `now`, which is the latest restore point. */
 export function timeIn(given: string, nowMs: number): number | undefined {
   const text = given.trim().toLowerCase()
   if (text === 'now') return undefined

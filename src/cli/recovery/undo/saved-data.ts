@@ -129,7 +129,7 @@ export class SavedData {
         const list = kind === 'replica' ? listOf(key) : undefined
         if (list !== undefined && hasList(list)) this.wholeLists.add(list)
         if (named !== undefined && list?.startsWith(`${named}:`) === true) this.group ??= list
-        // A kept copy may be much older than the backup.
+        // A cached copy may be much older than the backup.
         if (kind !== 'kept' && (hasKey(key) || this.#isOfMembers(key, record)))
           this.#add(key, record)
       }

@@ -96,7 +96,10 @@ const timeoutFlag: Flags = {
     max: timeoutMsMax,
     help: `Longest wait, like 500ms, 5s or 1m. Default: 5s; at most ${timeoutMsMax / 60_000}m.`
   },
-  strict: { kind: 'switch', help: 'Count only owners of the key, no fallbacks.' }
+  strict: {
+    kind: 'switch',
+    help: 'Count only owners of the key, no fallbacks: a strict quorum, and not a sloppy one.'
+  }
 }
 
 /** Flags of a read. */
