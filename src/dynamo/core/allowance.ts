@@ -1,6 +1,6 @@
 /**
- * What may be used in a second, with a burst of two seconds' worth (a leaky bucket). One use may
- * overdraw it, so nothing is too large.
+ * A leaky-bucket rate limiter, with a burst of two seconds' worth. One use may overdraw it, so
+ * nothing is too large.
  *
  * Once it is spent, it stays so until a second's worth is free. A read is several messages, and
  * single ones let through would be wasted.

@@ -258,7 +258,7 @@ export interface ErrorTable {
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
    * An action keeps failing at the back ends, and the later actions of its device wait for it.
-   * @remedy `dynamesh actions` shows its last error. Mend the cause, or abandon the action.
+   * @remedy `dynamesh actions` shows its last error. Fix the cause, or abandon the action.
    */
   ERR_ACTION_STUCK: 'QuorumError'
   /**
@@ -279,7 +279,8 @@ export interface ErrorTable {
   ERR_WIRE_FRAME_TOO_LARGE: 'ProtocolError'
   /**
    * A number in a message is cut short, too large, or not in its shortest form.
-   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   * @remedy Nothing is needed if an unknown peer sent it. Between peers of your own, report it as a
+   *   bug.
    */
   ERR_WIRE_BAD_VARINT: 'ProtocolError'
   /**
@@ -290,7 +291,8 @@ export interface ErrorTable {
   ERR_WIRE_IDLE: 'ProtocolError'
   /**
    * A message goes on after its end.
-   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   * @remedy Nothing is needed if an unknown peer sent it. Between peers of your own, report it as a
+   *   bug.
    */
   ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
   /**
@@ -307,7 +309,8 @@ export interface ErrorTable {
   ERR_WIRE_MALFORMED: 'ProtocolError'
   /**
    * The other end sent something that was not due, so the connection was closed.
-   * @remedy Nothing is needed if a stranger sent it. Between peers of your own, report it as a bug.
+   * @remedy Nothing is needed if an unknown peer sent it. Between peers of your own, report it as a
+   *   bug.
    */
   ERR_WIRE_UNEXPECTED: 'ProtocolError'
   /**
@@ -476,7 +479,7 @@ export interface ErrorTable {
    * dynamesh has hit a bug of its own. As an `error` event, it can also mean that one of your
    * listeners threw. If the message says that an invariant is broken, the peer has stopped, so that
    * it stores nothing wrong. Start it again on the same storage.
-   * @remedy If the message names a listener, mend that. Otherwise report the message and its
+   * @remedy If the message names a listener, fix that. Otherwise report the message and its
    * `cause`.
    */
   ERR_INTERNAL: 'InternalError'

@@ -1,6 +1,6 @@
 /**
- * The namespace `limits` of `dynamesh/core`: the bounds that commit ab2b810 published. Its names
- * stay for the programs that read them, and new bounds are not added.
+ * The namespace `limits` of `dynamesh/core`: the bounds that the preview release published. Its
+ * names stay for the programs that read them, and new bounds are not added.
  */
 export {
   addressBytesMax,

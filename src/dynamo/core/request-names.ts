@@ -1,12 +1,12 @@
 /**
- * How the request id that a caller gives becomes the one that is stored.
+ * Request ids are idempotency keys. This file turns the id that a caller gives into the stored one.
  *
  * A stored id is a name of 24 digits and the CRC-32 of the value (`identifiers.ts`). A caller's id
  * has 32 digits that all count, so its last 8 are folded into the name. Two kinds of ids have their
  * name already, and must not be folded again: a stored id that comes back with the same value, and
  * a *retry id*, which stands for a name whatever the value is.
  *
- * Peers of commit 817c4ac take the first 24 digits of every id as its name. So they understand both
+ * Peers of release 0.1.0 take the first 24 digits of every id as its name. So they understand both
  * kinds too.
  */
 import { wordAsHex } from './bytes/bytes.ts'

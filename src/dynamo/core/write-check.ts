@@ -1,6 +1,6 @@
 /**
- * The port by which an application judges the writes of clients, at the peer that coordinates them.
- * The protocol gives it bytes and grants, and knows nothing of what they mean.
+ * The port for write validation and change capture, at the peer that coordinates a write. The
+ * protocol gives it bytes and grants, and knows nothing of what they mean.
  */
 import type { PeerId } from './identifiers.ts'
 import type { Grant } from './members/grants.ts'
@@ -31,7 +31,9 @@ export interface Verdict {
   readonly reason: string
 }
 
-/** Gives no verdict for a write that may be stored. It runs within a step, and must not throw. */
+/**
+ * A validator. It gives no verdict for a valid write. It runs within a step, and must not throw.
+ */
 export type Judge = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
@@ -47,7 +49,7 @@ export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'written'> {
   readonly seen: Seen
 }
 
-/** A value under a key that has never been written. */
+/** A change event, which is stored under a key that has never been written. */
 export interface Note {
   readonly key: Uint8Array
   readonly value: Uint8Array
@@ -55,13 +57,13 @@ export interface Note {
 }
 
 /**
- * Makes records that are stored in the same commit as a write, so that no crash parts them. Its
- * functions run within a step, and must not throw.
+ * Change capture by a transactional outbox: makes change events that are stored in the same commit
+ * as a write, so that no crash separates them. Its functions run within a step, and must not throw.
  */
 export interface Noter {
   covers(key: Uint8Array): boolean
   notesOf(write: TakenWrite): readonly Note[]
-  /** Another coordinator has sent a write of this key, which may be a note. */
+  /** Another coordinator has sent a write of this key, which may be a change event. */
   saw(key: Uint8Array): void
 }
 

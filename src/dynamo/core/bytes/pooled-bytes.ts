@@ -1,4 +1,4 @@
-/** Small arrays of bytes that share one buffer. */
+/** A slab allocator: small arrays of bytes share one buffer. */
 
 const slabBytes = 4096
 let slab = new ArrayBuffer(0)

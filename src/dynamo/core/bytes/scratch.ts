@@ -1,5 +1,5 @@
 /**
- * Lends buffers for bytes that are needed only for a moment.
+ * A buffer pool, for bytes that are needed only for a moment.
  *
  * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however
  * briefly they live. So a copy of a large value costs ten times as much in a new buffer as in a

@@ -1,5 +1,5 @@
 /**
- * The next moment at which something is due: a binary heap of (time, item).
+ * A priority queue of deadlines: a binary heap of (time, item).
  *
  * Entries are not removed when their item is done; the caller checks whether a due item still
  * matters. Most entries outlive their work by seconds, so times and items are kept in two plain

@@ -4,11 +4,11 @@ import { keyBytesMax } from './calls.ts'
 /** Characters of the reason for which a model refuses a write; a longer one is cut. (*wire*) */
 export const reasonLengthMax = 500
 /**
- * Bytes of kept copies by default (`keptBytesMax`), unless a browser says what it offers; past it
+ * Bytes of cached copies by default (`keptBytesMax`), unless a browser says what it offers; past it
  * the copies that matter least are evicted.
  */
 export const keptBytesMaxDefault: number = 64 * 1024 * 1024
-/** Bytes of kept copies by default in a browser that offers twice as much or more. */
+/** Bytes of cached copies by default in a browser that offers twice as much or more. */
 export const keptBytesMaxInBrowser: number = 1024 * 1024 * 1024
 /**
  * Bytes of the actions that `actionsMax` counts, as JSON. Past it `send` fails with
@@ -73,9 +73,9 @@ export const feedUnpackedBytesMax: number = 4 * 1024 * 1024
  * gets no queue.
  */
 export const feedLeaseBytes: number = 512 * 1024
-/** Bytes that a kept copy is charged beside its key and its record. */
+/** Bytes that a cached copy is charged beside its key and its record. */
 export const keptRowExtraBytes = 64
-/** Kept copies, each of which has an entry in memory; past it some are evicted. */
+/** Cached copies, each of which has an entry in memory; past it some are evicted. */
 export const keptRowsMax = 1_000_000
 /** Lists that a device keeps offline; past it `keepOffline` fails with `ERR_OVERLOADED`. */
 export const offlineListsMax = 1024
@@ -106,14 +106,14 @@ export const keptWritesMax = 4096
 /** Bytes of the keys and values of those kept writes; past it the oldest is forgotten. */
 export const keptWriteBytesMax: number = 8 * 1024 * 1024
 /**
- * Unsent writes of one key that a model must judge one by one. Further ones are coalesced, and are
- * listed as refused if the rules forbid them as one write.
+ * Unsent writes of one key that a model must validate one by one. Further ones are coalesced, and
+ * are listed as refused if the rules forbid them as one write.
  */
 export const unsentStepsMax = 256
-/** Such writes of one key that each keep a spare copy. The oldest two then share one. */
+/** Such writes of one key that are retained one by one. The oldest two are then squashed. */
 export const keptStepsMax = 16
 /**
- * Elements and keys of one entry that a spare copy remembers as its user's own change. A
+ * Elements and keys of one entry that a retained write remembers as its user's own change. A
  * rebase after a restore leaves out older removals.
  */
 export const keptChangeLeavesMax = 512
@@ -300,7 +300,7 @@ export const refusalBytesMax = 2048
 /** Connections of a browser tab; past it newcomers are turned away and nobody is dialled. */
 export const connectionsMaxBrowser = 32
 /**
- * Addresses that are remembered: those that members came from, and those that had a turn for a
+ * Addresses that are remembered: those that members came from, and those that had a
  * handshake.
  */
 export const familiarHostsMax = 1024

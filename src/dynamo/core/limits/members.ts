@@ -221,7 +221,7 @@ export const comparedEntriesMax = 32_768
 export const sumRowsMax = 1024
 /**
  * Handshakes that a peer makes in a second that do not end with an admitted peer; further
- * connections wait for their turn.
+ * connections are queued.
  */
 export const handshakesPerSecondMax = 25
 /** Burst size of {@link handshakesPerSecondMax}. */

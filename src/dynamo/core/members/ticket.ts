@@ -40,7 +40,7 @@ export interface TicketTerms {
   readonly expiresMs: number
   /** Milliseconds since 1970; 0 for those that peers issue themselves. */
   readonly issuedMs: number
-  /** Those that the issuer has named. Release 817c4ac reads only tickets without any. */
+  /** Those that the issuer has named. Release 0.1.0 reads only tickets without any. */
   readonly limits?: Partial<Limits>
   /**
    * A server of 0.5.0 would pass over the labels of the grants, and take every write unchecked. It

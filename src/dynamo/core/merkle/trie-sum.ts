@@ -1,7 +1,7 @@
 /**
- * The 64-bit sum of a {@link MerkleTrie} node. Entries are added and removed without reading the
- * others (an incremental multiset hash: Bellare & Micciancio 1997). See `merkle-trie.ts` for its
- * limits against an adversary.
+ * The Merkle hash of a {@link MerkleTrie} node, which is the 64-bit sum of its entries' hashes.
+ * Entries are added and removed without reading the others (an incremental multiset hash: Bellare &
+ * Micciancio 1997). See `merkle-trie.ts` for its limits against an adversary.
  */
 import { type SumWords, addWords, subtractWords } from './sum-words.ts'
 

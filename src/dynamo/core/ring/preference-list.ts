@@ -1,6 +1,6 @@
 /**
- * The walk: a partition's order of preference among the peers (the paper, section 4.3): nearest
- * token first.
+ * Preference lists (the paper, section 4.3). A partition's *walk* is its order of preference among
+ * the peers, nearest token first.
  *
  * The ring takes its owners from the front of this walk, within the peers' capacities; the
  * preference list of a partition is its owners followed by everybody else in walk order. A request

@@ -1,5 +1,6 @@
 /**
- * The ring: which peers own which partition (the paper, sections 4.2, 4.3 and 6.2).
+ * Consistent hashing with bounded loads: which peers own which partition (the paper, sections 4.2,
+ * 4.3 and 6.2).
  *
  * It is a pure function of the member set. Peers that know the same members have the same ring
  * without coordination; peers whose views differ by one member differ in few partitions. Nobody

@@ -1,5 +1,6 @@
 /**
- * The timestamp of a write, for last-write-wins and for display. It never decides causality.
+ * A hybrid logical clock gives the timestamp of a write, for last-write-wins and for display. It
+ * never decides causality.
  *
  * It is the coordinator's wall clock, raised if necessary to just past every remaining sibling. So
  * a write wins over all that its coordinator held, whatever the clocks say. No other state is kept,

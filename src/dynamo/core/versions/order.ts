@@ -1,5 +1,6 @@
 /**
- * Which of two contexts or records has seen more, and whether a record has seen a request.
+ * The causal order of contexts and records (happened-before), and whether a record has seen a
+ * request.
  */
 import type { RequestId } from '../identifiers.ts'
 import { counterOf, covers, type CausalContext } from './causal-context.ts'

@@ -1,6 +1,6 @@
 /**
- * What a record shows at a given time. A value whose expiry has come is gone for every reader and
- * editor, also before its delete arrives.
+ * Expiry on read: what a record shows at a given time. A value whose expiry has come is gone for
+ * every reader and editor, also before its delete arrives.
  */
 import { wallTimeMs } from './hybrid-clock.ts'
 import {

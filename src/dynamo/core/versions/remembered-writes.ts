@@ -1,7 +1,7 @@
 /**
- * Which of its past writes a key remembers. A write that turns up again is recognised only by its
- * name among the superseded writes of a sibling (`record.ts`), and that list is bounded. So it
- * keeps the names that may still be needed, and not merely the latest.
+ * The deduplication window of a key: which of its past writes it remembers. A write that turns up
+ * again is recognised only by its name among the superseded writes of a sibling (`record.ts`), and
+ * that list is bounded. So it keeps the names that may still be needed, and not merely the latest.
  *
  * A caller retries soon, so the latest names stay. A device that has missed an acknowledgement may
  * return after weeks. But it has one write of a key under way at a time, so only its last write can

@@ -1,4 +1,6 @@
-/** Finds values that have the same dot and differ, which only a member that lies can cause. */
+/**
+ * Detects equivocation: values that have the same dot and differ. Only a lying member causes that.
+ */
 import { compareDots } from './dot.ts'
 import { compareValues, type Sibling, type StoredRecord } from './record.ts'
 

@@ -50,7 +50,8 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
     case 'visit':
       return !request.isHost && grantsRoom(grants, 'read', request.room)
     case 'handoff':
-      // Each entry is judged by itself, so that one without a grant does not hold the others back.
+      // Each entry is authorised by itself, so that one without a grant does not hold the others
+      // back.
       return request.entries.length <= hintBatchMax
   }
 }

@@ -1,5 +1,5 @@
 /**
- * What an owner believes of a client's write.
+ * How far an owner trusts the causal context of a client's write.
  *
  * A client's word counts only for its own dots. Of all others it may supersede those that the
  * owner's copy knows. So a forged context cannot cover a write that has yet to be made. If an

@@ -1,7 +1,7 @@
 /**
- * A *cutoff* is an operator's note that the tickets which a client was issued until then no longer
- * count. The client is told, and has a moment to show a new ticket. So the app's server can change
- * a device's grants, in either direction, without locking it out.
+ * A *cutoff* is an operator's signed statement that the tickets which a client was issued until
+ * then no longer count. The client is told, and has a moment to show a new ticket. So the app's
+ * server can change a device's grants, in either direction, without locking it out.
  *
  * Cutoffs have their own list, message, rows and signed words. So they take no room from
  * revocations, and no release can mistake one for a revocation. A cutoff is forgotten when the

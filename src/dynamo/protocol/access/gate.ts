@@ -1,6 +1,6 @@
 /**
- * Decides who is let in, and holds the ticket of each connection. A peer without a valid ticket is
- * disconnected. What a client may then ask of a member is in `rights.ts`.
+ * Authentication: decides who is let in, and holds the ticket of each connection. A peer without a
+ * valid ticket is disconnected. What a client may then ask of a member is in `rights.ts`.
  *
  * Clients are in no view and unknown to the failure detector. So they are never owners, fallbacks
  * or vouchers, their presence lets no cluster time pass, and their tickets reach only the peers

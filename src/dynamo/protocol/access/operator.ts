@@ -1,4 +1,7 @@
-/** Makes an operator's notes. `revocations.ts` and `cutoffs.ts` keep and apply them. */
+/**
+ * Issues an operator's revocations and cutoffs. `revocations.ts` and `cutoffs.ts` keep and apply
+ * them.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, cutoffsMax } from '../../core/limits.ts'
 import { clockSkewMsMax } from '../../core/members/ticket.ts'

@@ -1,11 +1,11 @@
-/** Signs an operator's note, adds it to its list, and waits until another member has it. */
+/** Signs an operator's statement, adds it to its list, and waits until another member has it. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
 import type { SignedList, SignedListParts } from './signed-list.ts'
 
 export class Publisher<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
   readonly list: SignedList<Said>
-  /** Callers that wait until another member passes their note back. */
+  /** Callers that wait until another member passes their statement back. */
   readonly #waiting = new Set<{ readonly said: Said; end(isConfirmed: boolean): void }>()
 
   constructor(parts: SignedListParts, list: SignedList<Said>) {
@@ -15,8 +15,8 @@ export class Publisher<Said extends { readonly peer: PeerId }> extends Machine<S
   }
 
   /**
-   * `done` is called once another member has the note, or after `timeoutMs`. A peer that is alone
-   * waits only for its disk.
+   * `done` is called once another member has the statement, or after `timeoutMs`. A peer that is
+   * alone waits only for its disk.
    */
   publish(said: Said, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
     const { self, membership } = this.parts

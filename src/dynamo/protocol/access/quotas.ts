@@ -1,5 +1,5 @@
 /**
- * Holds each client to the rates of its ticket, and remembers who asks most.
+ * Rate-limits each client by its ticket, and remembers who asks most.
  *
  * A client has one account here, for what this peer serves and for what it forwards as a gateway.
  * The account outlasts a connection, so that dialling again gains nothing.

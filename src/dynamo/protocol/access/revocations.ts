@@ -1,5 +1,5 @@
 /**
- * The peers that are locked out, as a list of signed notes (`signed-list.ts`). Clients learn only
+ * The revocation list: signed statements (`signed-list.ts`) that lock peers out. Clients learn only
  * of revoked members.
  *
  * A full list forgets its oldest revocation of a peer that was no member. An operator adds to a

@@ -1,6 +1,7 @@
 /**
- * What a member lets the peers do that its gate has let in. Another member may do everything. A
- * client may send only what the table of messages opens to `anyone`, under its grants.
+ * Authorisation: what a member allows the peers that its gate has let in. Another member may do
+ * everything. A client may send only what the table of messages opens to `anyone`, under its
+ * grants.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import {

@@ -1,10 +1,11 @@
 /**
- * A list of an operator's notes about peers, at most one for each peer. A note is signed, stored,
- * and passed to all connected members. Members also compare digests of their lists when they
- * connect and every few seconds.
+ * A replicated list of an operator's signed statements about peers, such as a revocation list. It
+ * has at most one statement for each peer. A statement is stored, and broadcast to all connected
+ * members. For anti-entropy, members compare digests of their lists when they connect and every few
+ * seconds.
  *
- * A full list forgets one note. All peers choose it by the same order and without a clock, so their
- * lists converge.
+ * A full list evicts one statement. All peers choose it by the same order and without a clock, so
+ * their lists converge.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -48,14 +49,14 @@ interface NoteKind<Said> {
   }
   rowKey(peer: PeerId): Uint8Array
   signedBytes(said: Said): Uint8Array
-  messageOf(news: ListNews<Signed<Said>>): Message
-  /** Of two notes about one peer, the one that is forgotten later replaces the other. */
+  messageOf(update: ListNews<Signed<Said>>): Message
+  /** Of two statements about one peer, the one that is forgotten later replaces the other. */
   isForgottenBefore(a: Said, b: Said): boolean
-  /** True for a note that is not worth taking any more. */
+  /** True for a statement that is not worth taking any more. */
   isOutlived?(said: Said): boolean
-  /** A new note takes effect. */
+  /** A new statement takes effect. */
   took(note: Signed<Said>): void
-  /** A member has passed these new notes on to the others. */
+  /** A member has passed these new statements on to the others. */
   passedOn?(notes: readonly Signed<Said>[]): void
 }
 
@@ -69,12 +70,12 @@ export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
 }
 
 export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
-  /** Is told the notes that a member sends, known or not. */
+  /** Is called with the statements that a member sends, known or not. */
   onHeard: ((notes: readonly Said[]) => void) | undefined
   readonly #options: SignedListOptions
   readonly kind: NoteKind<Said>
   readonly #byPeer = new Map<PeerId, Signed<Said> & { readonly branch: number }>()
-  /** For each branch, the XOR of 4 bytes of its notes' hashes. */
+  /** For each branch, the XOR of 4 bytes of its statements' hashes. */
   readonly #digests = new Uint8Array(4 * revocationBranches)
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => undefined })
   readonly #timer = new Timer(this.io, () => this.#compare())
@@ -103,12 +104,12 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     return this.#byPeer.get(peer)
   }
 
-  /** True when the newest note about the peer is durable here. */
+  /** True when the newest statement about the peer is durable here. */
   isKept(peer: PeerId): boolean {
     return this.#keeper.isKept(peer)
   }
 
-  /** The note that one more would push out. */
+  /** The statement that one more would evict. */
   get nextForgotten(): Said | undefined {
     return this.size < this.kind.notesMax ? undefined : this.#firstForgotten()
   }
@@ -142,18 +143,18 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   send(to: PeerId, notes: readonly Signed<Said>[]): void {
     const lane = notes.length > revocationBatchMax ? 'bulk' : 'request'
     for (let at = 0; at < notes.length; at += revocationBatchMax) {
-      const news = {
+      const update = {
         notes: notes.slice(at, at + revocationBatchMax),
         digests: new Uint8Array(),
         isAnswer: false
       }
-      this.io.send(to, this.kind.messageOf(news), lane)
+      this.io.send(to, this.kind.messageOf(update), lane)
     }
   }
 
   /**
-   * Judges those that are new. One in each step, because a signature takes milliseconds in a
-   * browser.
+   * Verifies the statements that are new. One in each step, because a signature takes milliseconds
+   * in a browser.
    */
   *checked(
     notes: readonly Signed<Said>[]
@@ -170,7 +171,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     return { valid, refused: news.length - valid.length }
   }
 
-  /** Valid notes take effect at once, and are passed on when their write has ended. */
+  /** Valid statements take effect at once, and are passed on when their write has ended. */
   take(notes: readonly Signed<Said>[], told?: () => void): void {
     const { gate } = this.parts
     const kind = this.kind
@@ -227,8 +228,8 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   /**
-   * A note stays valid when its issuer's ticket expires or is revoked. Otherwise new members would
-   * let revoked peers in.
+   * A statement stays valid when its issuer's ticket expires or is revoked. Otherwise new members
+   * would let revoked peers in.
    */
   #isValid(note: Signed<Said>): boolean {
     const { configuration, verifier } = this.#options
@@ -268,7 +269,7 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     this.#byPeer.delete(note.peer)
   }
 
-  /** Returns the note's branch. */
+  /** Returns the statement's branch. */
   #toggleDigest(note: Said): number {
     const hash = sha256(this.kind.signedBytes(note))
     const branch = (hash[4] ?? 0) % revocationBranches

@@ -1,6 +1,6 @@
 /**
- * Reaps tombstones. A delete is kept for `tombstoneGraceMs`, so that it meets every copy of the
- * value. Then all owners drop it together.
+ * Garbage collection of tombstones, called reaping as in Riak. A delete is kept for
+ * `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners drop it together.
  *
  * The first owner finds the tombstones that are due, and asks the other owners whether they hold
  * exactly the same record. If all do, it orders them to drop it, and drops its own copy last. An

@@ -358,7 +358,7 @@ export class Follower extends Machine<FollowerParts> {
     this.io.report({ type: 'watched-changed', name: this.following.name })
   }
 
-  /** False if the time has come without news. */
+  /** False if the time has come without a notification. */
   *#news(untilMs: number): Task<boolean> {
     if (!this.#hasNews) {
       this.#timer.at(untilMs)

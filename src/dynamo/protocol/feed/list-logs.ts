@@ -1,6 +1,6 @@
 /**
- * The logs of the lists that readers have asked this owner for lately. Each change of an item adds
- * a row, in the same commit. Other lists have no log, so their writes cost nothing more.
+ * The change logs of the lists that readers have asked this owner for lately. Each change of an
+ * item adds a row, in the same commit. Other lists have no log, so their writes cost nothing more.
  *
  * A log may have holes: the reader's sum is then not found. Only one hole would mislead, one that
  * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So

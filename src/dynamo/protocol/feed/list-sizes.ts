@@ -1,8 +1,8 @@
 /**
- * Holds a client to the number of items that its grant allows a list. The feed's tally has counted
+ * Enforces the quota of items that a client's grant allows a list. The feed's tally has counted
  * them already.
  *
- * Each owner judges by its own copy. So writers who add items at different owners at the same time
+ * Each owner counts in its own copy. So writers who add items at different owners at the same time
  * may pass the bound together.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'

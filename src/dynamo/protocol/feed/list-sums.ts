@@ -1,6 +1,6 @@
 /**
- * The two sums of a list. Each adds up a 48-bit hash of every item, so it is the same wherever the
- * items are the same, in whatever order they arrived.
+ * The two incremental multiset hashes of a list. Each adds up a 48-bit hash of every item, so it is
+ * the same wherever the items are the same, in whatever order they arrived.
  *
  * The *sum* is over all records, tombstones included: it names a state of the list. The *check* is
  * over the values that callers see, so a device can compute it from its own copy. Both resist

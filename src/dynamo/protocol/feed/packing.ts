@@ -1,7 +1,8 @@
 /**
- * Packed bytes have references to earlier bytes in place of repeats (Ziv and Lempel 1977). The
- * items of a list repeat each other's field names, actors and request ids, and nearly nothing else
- * of them can be saved. The platforms' own compression is asynchronous, which a step cannot be.
+ * LZ77 compression: packed bytes have references to earlier bytes in place of repeats (Ziv and
+ * Lempel 1977). The items of a list repeat each other's field names, actors and request ids, and
+ * nearly nothing else of them can be saved. The platforms' own compression is asynchronous, which a
+ * step cannot be.
  *
  * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
  * literal bytes before it, its length, and how far back it begins), and then all literal bytes.

@@ -1,4 +1,4 @@
-/** An owner packs the items of a page once, however many watchers get them. */
+/** An owner compresses the items of a page once (`packing.ts`), however many watchers get them. */
 import { Writer } from '../../core/bytes/codec.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import { repeatBytesMin, type Repeat } from './packing.ts'

@@ -1,6 +1,6 @@
 /**
- * Whether an owner's copies of a list are good enough to be followed. A feed reads one owner, so no
- * quorum makes up for what it lacks.
+ * Whether an owner's replica of a list is complete enough to serve its change feed. A feed reads
+ * one owner, so no quorum makes up for what it lacks.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Gaps } from '../handoff/gaps.ts'

@@ -1,6 +1,6 @@
 /**
- * Hints by target and key. A change counts as soon as its row is on the way to the disk, and is
- * undone if that write fails.
+ * The in-memory index of hints, by target and key. A change counts as soon as its row is on the way
+ * to the disk, and is undone if that write fails.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'

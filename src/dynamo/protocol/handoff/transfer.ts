@@ -1,6 +1,6 @@
 /**
- * What a ring change means for the copies here (the paper, section 4.9): a partition that is held
- * and not owned is owed to its owners.
+ * Rebalancing after a ring change (the paper, section 4.9): a partition that is held and not owned
+ * is owed to its owners.
  *
  * **Its copies are dropped only when every current owner has confirmed exactly the records that are
  * still here.** A partition that changed meanwhile is compared again. An owner in the serving ring

@@ -5,9 +5,9 @@
  * by position and key · `s` sums of the hashes by partition · `h` hints by target and key · `x`
  * large values by key and dot · `d` tombstones by time and key · `v` member records by peer id ·
  * `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and
- * hash · of the store: `k` kept copies by key, `c` the cursors of kept lists by name, `a` the dots
- * of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows during a
- * migration.
+ * hash · of the store: `k` cached copies by key, `c` the cursors of kept lists by name, `a` the
+ * dots of its last edits in format 2, `o` the entries of the outbox by number, `n` the new rows
+ * during a migration.
  *
  * A change of any row is a new format: see `dynamo/core/stored-format.ts`.
  */
@@ -130,7 +130,7 @@ export function keptKey(key: Uint8Array): Uint8Array {
   return concatBytes(prefixes.kept, key)
 }
 
-/** The key that a replica row or a kept copy is stored for. */
+/** The key that a replica row or a cached copy is stored for. */
 export function keyOfRow(storageKey: Uint8Array): Uint8Array {
   return storageKey.subarray(1)
 }

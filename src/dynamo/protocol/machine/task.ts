@@ -1,5 +1,6 @@
 /**
- * Tasks: background work that takes many steps, written from top to bottom as a generator.
+ * Coroutines: a *task* is background work that takes many steps, written from top to bottom as a
+ * generator.
  *
  * `yield*` marks each place where other steps can run and change the peer's state. Unlike a
  * promise, a task resumes inside the step that ends its wait, so a run stays synchronous and

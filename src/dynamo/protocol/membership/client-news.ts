@@ -1,7 +1,7 @@
 /**
- * Keeps the views of clients current at little cost. Clients are many, and take no part in gossip.
- * A member sends its clients the digest of its view when that has changed, and each asks for what
- * it lacks.
+ * Pushes membership changes to clients, at little cost. Clients are many, and take no part in
+ * gossip. A member sends its clients the digest of its view when that has changed, and each asks
+ * for what it lacks.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'

@@ -1,6 +1,6 @@
 /**
- * What a peer stores to judge a later absence (`absence.ts`): the cluster time and its vouchers
- * (`vouchers.ts`).
+ * A checkpoint of this peer's contact with the cluster: the cluster time and its vouchers
+ * (`vouchers.ts`). A later absence is measured from it (`absence.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { metaKey } from '../machine/storage-layout.ts'
@@ -56,8 +56,8 @@ export function encodeNote({
 }
 
 /**
- * `undefined` for a missing or unreadable note. The peer then counts as away since the cluster
- * began.
+ * `undefined` for a missing or unreadable checkpoint. The peer then counts as away since the
+ * cluster began.
  */
 export function decodeNote(bytes: Uint8Array | undefined): ContactNote | undefined {
   const note = noteRow.decode(bytes)

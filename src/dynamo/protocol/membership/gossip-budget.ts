@@ -1,6 +1,6 @@
 /**
  * Limits the gossip that is processed in a second. Senders share the limit, so that one cannot keep
- * the news of others out.
+ * the updates of others out.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import { FairShare } from '../../core/fair-share.ts'

@@ -1,4 +1,7 @@
-/** Judges the member records that gossip brings, and merges the new ones. A client gets no gossip. */
+/**
+ * Validates the member records that gossip brings, and merges the new ones. A client gets no
+ * gossip.
+ */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'

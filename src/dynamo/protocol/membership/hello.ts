@@ -1,7 +1,7 @@
 /**
- * The first exchange on every connection: both peers send their protocol versions, cluster
- * configuration, member record and cluster time. No message from a peer is processed before its
- * hello is accepted.
+ * The handshake, which is the first exchange on every connection: both peers send their protocol
+ * versions, cluster configuration, member record and cluster time. No message from a peer is
+ * processed before its hello is accepted.
  */
 import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -147,8 +147,8 @@ export interface Refusal {
 
 /**
  * Checks the hello of `peer`, whose key the connection has already proved. `read` unseals the
- * hello, or throws. The ticket is checked first, so that a stranger learns nothing about the
- * cluster, not even how its configuration differs.
+ * hello, or throws. The ticket is checked first, so that an unauthenticated peer learns nothing
+ * about the cluster, not even how its configuration differs.
  */
 export function judgeHello(
   own: ClusterConfiguration,

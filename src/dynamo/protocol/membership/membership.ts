@@ -180,7 +180,7 @@ export class Membership extends Machine<MembershipParts> {
   start(): void {
     this.#publish()
     this.#every(membershipMs.exchange, () => {
-      // An evicted member that is still connected may have missed the news, and may itself take
+      // An evicted member that is still connected may have missed its eviction, and may itself take
       // this peer for evicted. Neither would ever begin an exchange.
       const isPartner = (each: PeerId): boolean =>
         this.parts.neighbourhood.neighbours.has(each) || this.#view.get(each)?.status === 'evicted'

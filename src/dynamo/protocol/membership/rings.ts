@@ -1,7 +1,7 @@
 /**
- * The two rings of a view. The *serving* ring has the members that are up or leaving, the *next*
- * ring those that are up or joining. They are the same while no member joins or leaves. A *pending
- * owner* owns a partition only in the next ring.
+ * Joint quorums during a membership change. The two rings of a view. The *serving* ring has the
+ * members that are up or leaving, the *next* ring those that are up or joining. They are the same
+ * while no member joins or leaves. A *pending owner* owns a partition only in the next ring.
  *
  * Copies move to the pending owners. Until the change has ended, the serving owners keep their
  * copies, and requests need a quorum in both rings. So quorums overlap whether or not a coordinator

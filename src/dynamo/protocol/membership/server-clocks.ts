@@ -1,7 +1,7 @@
 /**
- * How far this peer's wall clock is ahead of those of the servers. A reader takes a value for
- * overdue only when its time has come by all of these clocks. Otherwise a device with a wrong date
- * would hide values that are alive, and its edits would replace them.
+ * Estimates clock skew: how far this peer's wall clock is ahead of those of the servers. A reader
+ * takes a value for overdue only when its time has come by all of these clocks. Otherwise a device
+ * with a wrong date would hide values that are alive, and its edits would replace them.
  *
  * A durable peer tells its time when a connection opens. The lead is stored, for a start without a
  * network. When this peer's wall clock jumps against its monotonic one, the clock was set or the

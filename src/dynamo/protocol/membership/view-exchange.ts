@@ -1,6 +1,6 @@
 /**
- * Repairs lost gossip: two peers compare their views, and each sends the records that the other
- * lacks.
+ * Anti-entropy for membership, which repairs lost gossip: two peers compare their views, and each
+ * sends the records that the other lacks.
  *
  * They begin with the digests of the whole views. If those differ, small views are compared member
  * by member. Large views are first compared by branch (`view-branches.ts`), so a few differences

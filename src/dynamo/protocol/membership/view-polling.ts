@@ -18,11 +18,11 @@ export interface ViewPollingParts {
 export class ViewPolling extends Machine<ViewPollingParts> {
   #comparedMs = Number.NEGATIVE_INFINITY
 
-  /** True if this peer should use its turn to compare views with this neighbour. */
+  /** True if this peer should use this round to compare views with this neighbour. */
   takesTurn(neighbour: PeerId): boolean {
     const { gate, membership, time, neighbourhood } = this.parts
     if (!gate.isClient || !membership.knowsMembers) return true
-    // A member sends its news only to the clients that are connected to it.
+    // A member sends its changes only to the clients that are connected to it.
     if (neighbourhood.needsDialling(neighbour)) return true
     // The replies also keep a client's cluster time running, which stops after a 24th of the grace
     // period.

@@ -1,8 +1,8 @@
 /**
- * Finds the copies here that another peer lacks or holds in another version (the paper, section
- * 4.7).
+ * The Merkle exchange: finds the copies here that another peer lacks or holds in another version
+ * (the paper, section 4.7).
  *
- * This peer sends its Merkle sums level by level, and the other peer replies with the nodes that
+ * This peer sends its Merkle hashes level by level, and the other peer replies with the nodes that
  * differ. So the traffic grows only with the differences. A comparison is one-way: the other peer's
  * own comparison finds what is missing here.
  *

@@ -1,6 +1,6 @@
 /**
- * Stores the sum of each partition, so that a start reads one small row per partition instead of
- * one per key.
+ * Stores the Merkle hash of each partition, so that a start reads one small row per partition
+ * instead of one per key. That hash is the *sum* of its keys' hashes.
  *
  * A sum is on disk only while it is right. The first write to a partition replaces the sum by a
  * dirty *mark*, in the same batch. Further writes cost nothing. The sum is written again once the

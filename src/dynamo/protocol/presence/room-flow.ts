@@ -1,4 +1,6 @@
-/** What a host and its readers must agree on about the batches of a room (`room-log.ts`). */
+/**
+ * Flow control for the batches of a room (`room-log.ts`), on which a host and its readers agree.
+ */
 import type { RoomChanges } from '../wire/messages.ts'
 
 /**

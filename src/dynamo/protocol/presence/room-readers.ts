@@ -72,7 +72,7 @@ export class RoomReaders extends Machine<ReaderParts> {
     if (reader.sent !== this.parts.log.version) this.changed()
   }
 
-  /** The log may have news. */
+  /** The log may have changed. */
   changed(): void {
     this.#timer.by(Math.max(this.nowMs, this.#sentMs + batchEveryMs))
   }

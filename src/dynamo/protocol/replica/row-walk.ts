@@ -1,5 +1,5 @@
 /**
- * Changes many copies in the background: a page at a time, and each in turn with the other
+ * Changes many copies in the background: a page at a time, and each serialised with the other
  * operations on its key.
  */
 import { transferPageRows } from '../../core/limits.ts'

@@ -1,7 +1,7 @@
 /**
- * Keeps a stream of puts of a tab or a client with one coordinator, so that they share messages and
- * commits. Any durable owner may coordinate. Single puts follow the preference list, and so do
- * those of durable peers, whose load must be spread.
+ * Sticky routing: keeps a stream of puts of a tab or a client with one coordinator, so that they
+ * share messages and commits. Any durable owner may coordinate. Single puts follow the preference
+ * list, and so do those of durable peers, whose load must be spread.
  *
  * The first coordinator to answer is preferred for one term. Then the puts are spread again, so a
  * slow one cannot keep them.
@@ -11,7 +11,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 
-/** The longest that a coordinator lets a spare copy wait for the next put of a stream. */
+/** The longest that a coordinator lets a deferred copy wait for the next put of a stream. */
 export const lingerMsMax = 25
 
 export const affinityMs = 500
@@ -31,7 +31,7 @@ export class Affinity {
   readonly #keys = new RecentMap<string, Term>(2 * callsAtOnceMax)
 
   preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
-    // A put that follows another so closely can still share the batch of its spare copy.
+    // A put that follows another so closely can still share the batch of its deferred copy.
     const isInStream = isConcurrent || nowMs - this.#acknowledgedAtMs < lingerMsMax
     const terms = [this.#keys.get(toMapKey(key)), isInStream ? this.#term : undefined]
     return terms.find(term => term !== undefined && nowMs < term.untilMs)?.peer

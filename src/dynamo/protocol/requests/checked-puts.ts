@@ -1,13 +1,13 @@
 /**
- * Coordinates the puts of clients under the application's check (`dynamo/core/write-check.ts`).
+ * Coordinates the puts of clients under the application's validator (`dynamo/core/write-check.ts`).
  *
- * The check runs in the step that mints the dot, so nothing else changes the copy in between. But a
- * client's value contains the edits that it has seen. A coordinator that lacks Ada's edit would take
- * it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a majority of
- * the owners. If Ben has seen more than those have, it reads from all.
+ * The validator runs in the step that mints the dot, so nothing else changes the copy in between.
+ * But a client's value contains the edits that it has seen. A coordinator that lacks Ada's edit
+ * would take it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a
+ * majority of the owners. If Ben has seen more than those have, it reads from all.
  *
- * A note on Ben's write must not give him Ada's edit either, so that read is also made for a note.
- * If it fails, the write goes on without it.
+ * The change event of Ben's write must not give him Ada's edit either, so that read is also made
+ * for a change event. If the read fails, the write goes on without it.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -127,7 +127,7 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       if (answer.status !== 'rejected') reply(answer)
       else if (isBehind) this.#readForNote(asked, this.#quorumOf(owners))
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
-      // that attempt. It must not be judged as a change of its own result.
+      // that attempt. It must not be validated as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
         reply({ ...nothingWritten, status: 'overloaded' })
       else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
@@ -140,7 +140,10 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     })
   }
 
-  /** An island judges by its own replica. It still refuses no write that has seen more than that. */
+  /**
+   * An island validates against its own replica. It still refuses no write that has seen more than
+   * that.
+   */
   #quorumOf(owners: readonly PeerId[]): number {
     return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }

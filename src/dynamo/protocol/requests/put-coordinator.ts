@@ -265,8 +265,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     const { routing, admission, coordinator, spares } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
-    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may
-    // hang or refuse.
+    // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
+    // may hang or refuse.
     if (!this.isSettled) spares.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.

@@ -1,7 +1,8 @@
 /**
- * Keeps the order of a device's backlog at its coordinator. The device sends later writes without
- * waiting for the answers to earlier ones. Each has a *turn*, and names the turns
- * that it comes `after`. It begins when those are acknowledged here, and is not tried otherwise.
+ * A reorder buffer, which keeps the order of a device's pipelined puts at their coordinator. The
+ * device sends later writes without waiting for the answers to earlier ones. Each has a sequence
+ * number (`turn` on the wire), and names the numbers that it comes `after`. It begins when those
+ * are acknowledged here, and is not tried otherwise.
  */
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { assert } from '../../core/errors.ts'
@@ -27,18 +28,20 @@ interface Turn {
 }
 
 export class PutTurns extends Machine<{ readonly io: Io }> {
-  /** By sender and turn. */
+  /** By sender and sequence number. */
   readonly #turns = new RecentMap<string, Turn>(rememberedRequestsMax)
   #waitingBytes = 0
 
-  /** Calls `start` in the put's turn, with the time that is left by then. */
+  /**
+   * Calls `start` once the puts before this one are acknowledged, with the time that is left then.
+   */
   inTurn(
     from: PeerId,
     put: Put,
     reply: (answer: PutAnswer) => void,
     start: (put: Put, reply: (answer: PutAnswer) => void) => void
   ): void {
-    const before = put.after.map(turn => `${from}/${turn}`)
+    const before = put.after.map(number => `${from}/${number}`)
     const own = this.#arrived(`${from}/${put.turn}`)
     const answered = (answer: PutAnswer): void => {
       reply(answer)
@@ -85,7 +88,7 @@ export class PutTurns extends Machine<{ readonly io: Io }> {
     return turn
   }
 
-  /** The puts behind it go on in steps of their own, or a long row would end within one call. */
+  /** The puts behind it go on in steps of their own, or a long chain would end within one call. */
   #end(turn: Turn, state: 'acknowledged' | 'failed'): void {
     turn.state = state
     for (const timer of turn.waiting) timer.at(this.nowMs)

@@ -1,7 +1,7 @@
 /**
- * The quorum of a get and of a range (the paper, section 4.5): ask the first N reachable peers of
- * the preference list, and answer at R replies. While a member joins or leaves, R owners of each of
- * the two rings must reply. `#isAnswered` has the whole rule.
+ * The sloppy quorum of a get and of a range (the paper, section 4.5): ask the first N reachable
+ * peers of the preference list, and answer at R replies. While a member joins or leaves, R owners
+ * of each of the two rings must reply. `#isAnswered` has the whole rule.
  *
  * An owner that denies being one has another view, so the views are compared. It is asked again
  * soon, and so is an owner that still lacks copies.

@@ -123,7 +123,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     this.#forwards.set(name, true)
     const reply = (answer: PutAnswer): void =>
       this.io.send(from, { type: 'put-result', id: put.id, ...answer })
-    // A client may have disconnected by the time that its put has its turn.
+    // A client may have disconnected by the time that its put leaves the reorder buffer.
     const grants = this.parts.gate.clients.get(from)?.terms.grants
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)

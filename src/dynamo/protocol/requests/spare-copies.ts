@@ -1,10 +1,10 @@
 /**
- * Batches the copies that a quorum does not need. With N=3 and W=2, a put waits for the fastest
- * other owner only. In a stream of puts the third owner gets several writes in one message and one
- * commit.
+ * Deferred replication: batches the copies that a quorum does not need. With N=3 and W=2, a put
+ * waits for the fastest other owner only. In a stream of puts the third owner gets several writes
+ * in one message and one commit.
  *
  * A single put is never delayed, and neither is one that follows a read. If a needed owner is slow,
- * the spare copy is a hedged request (Dean and Barroso, "The Tail at Scale", 2013): it leaves
+ * the deferred copy is a hedged request (Dean and Barroso, "The Tail at Scale", 2013): it leaves
  * within {@link lingerMsMax}, and counts like any other.
  */
 import type { PeerId } from '../../core/identifiers.ts'
@@ -24,7 +24,7 @@ interface Batch {
 
 export class SpareCopies extends Machine<{ readonly io: Io; readonly detector: FailureDetector }> {
   /**
-   * For each peer that got a spare copy a moment ago, the copies that wait. They belong to open
+   * For each peer that got a deferred copy a moment ago, the copies that wait. They belong to open
    * puts, which are bounded.
    */
   readonly #batches = new InFlightMap<PeerId, Batch>()

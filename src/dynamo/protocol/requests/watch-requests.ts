@@ -47,7 +47,7 @@ export class WatchRequests extends Machine<RequestParts> {
     return this.leases.get(watchName(watched))?.owner
   }
 
-  /** The copy here changed, or a write of it failed. Either way the owners have news. */
+  /** The copy here changed, or a write of it failed. Either way the owners have a change. */
   changed(key: Uint8Array): void {
     if (this.leases.size > 0)
       for (const name of watchNamesOf(key))

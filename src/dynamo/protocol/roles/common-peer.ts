@@ -94,7 +94,7 @@ export interface RingPeerOptions
   readonly keysMax?: number
   /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
   readonly isSpareKey?: (key: Uint8Array) => boolean
-  /** @default it has no judge */
+  /** @default it has no validator */
   readonly writeCheck?: WriteCheck
   /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
   readonly partBytesMax?: number

@@ -16,7 +16,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 /** Oldest and newest version that this code speaks. 0.2.0 speaks 1 and 2, and 0.3.0 only 2. */
 export const protocolVersions = { min: 2, max: 5 } as const
 
-/** The version from which a coordinator keeps the order of puts that name their turns. */
+/** The version from which a coordinator keeps the order of puts that have sequence numbers. */
 export const turnsSince = 3
 
 /** The version from which a client reads the members in a server's hello. */
