@@ -1,6 +1,7 @@
 /**
- * One run: a cluster, clients, faults and checkers, all drawn from one seed. Safety is checked all
- * along; then faults stop, and the cluster must converge within a bound of virtual time.
+ * Deterministic simulation testing. One run has a cluster, clients, faults and checkers, all drawn
+ * from one seed. Safety is checked all along; then faults stop, and the cluster must converge
+ * within a bound of virtual time.
  *
  * The same options give the same run, event by event. Once faults have stopped nobody reads or
  * writes: hints and anti-entropy alone must make all owners equal; in some runs hints alone, or

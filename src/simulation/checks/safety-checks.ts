@@ -1,7 +1,7 @@
 /**
- * What must hold at every moment of a run, whatever fails: nothing invented, no false siblings, no
- * dot twice, and no acknowledgement without durable copies. And what must hold of the state at the
- * end: no acknowledged write is missing.
+ * Safety invariants. What must hold at every moment of a run, whatever fails: nothing invented, no
+ * false siblings, no dot twice, and no acknowledgement without durable copies. And what must hold
+ * of the state at the end: no acknowledged write is missing.
  */
 import {
   counterOf,

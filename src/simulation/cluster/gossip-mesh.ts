@@ -119,7 +119,7 @@ export class GossipMesh {
     })
   }
 
-  /** True for a message that is news. */
+  /** True for a message that is new. */
   #see(gossiper: Gossiper, message: Message): boolean {
     const now = this.#time.nowMs
     if ((gossiper.seenUntilMs.get(message.name) ?? 0) > now) return false

@@ -29,7 +29,7 @@ export interface PeerProfile {
   readonly isEntrance?: boolean
   /** True for a browser. It starts no peer by itself: one of its tabs does. @default false */
   readonly hasTabs?: boolean
-  /** Bytes of kept copies. @default `keptBytesMaxDefault` */
+  /** Bytes of cached copies. @default `keptBytesMaxDefault` */
   readonly keptBytesMax?: number
   /** Time in contact before it owns anything. @default 0 */
   readonly settleMs?: number

@@ -57,7 +57,7 @@ export class EditChecks {
     const isTyped =
       isOnScreen && !screens.some(each => isOverdue(each.editsAt(edit), scene.nowMs + 1))
     const isReady = isTyped || isCurrent || (isOffline && screens.length > 0)
-    // An edit takes its turn behind the earlier ones of its entry.
+    // An edit queues behind the earlier ones of its entry.
     const isBehind = scene.edits
       .at(edit)
       .some(other => other !== edit && other.device === edit.device && isWaiting(other))

@@ -89,8 +89,8 @@ function noteRecoverable(scene: Scene, device: Device): void {
 }
 
 /**
- * Ann's device gives up its spare copy when it sees that Ben's write has replaced hers. If the
- * server then loses both writes, only Ben's device can mend that.
+ * Ann's device gives up its retained write when it sees that Ben's write has replaced hers. If the
+ * server then loses both writes, only Ben's device can repair that.
  */
 function excuseLostHeirs(scene: Scene, owned: ReadonlyMap<string, Value>): void {
   for (const edit of scene.edits.all) {

@@ -1,7 +1,7 @@
 /**
- * Writes that belong together: a card that a batch moves to another board, and an order whose lines
- * are awaited before it is marked as complete. Each errand has lists of its own, and each of its
- * values is a word that can be found in any row.
+ * A workload of writes that belong together: a card that a batch moves to another board, and an
+ * order whose lines are awaited before it is marked as complete. Each errand has lists of its own,
+ * and each of its values is a word that can be found in any row.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -106,7 +106,7 @@ export class Errands {
     }
   }
 
-  /** Only a client is judged here. A member's own replica may acknowledge its writes. */
+  /** Only a client is checked here. A member's own replica may acknowledge its writes. */
   sent(from: PeerId, message: Message): void {
     if (this.#all.length === 0 || message.type !== 'forward-put') return
     const [, number] = /errand (\d+)\./.exec(toMapKey(message.key)) ?? []

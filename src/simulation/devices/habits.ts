@@ -1,7 +1,7 @@
 /**
- * What the users of one run mostly do. A bug needs a few particular edits of one entry at the same
- * time, and runs that do everything seldom have those. So each run has a theme, with the faults
- * that go with it.
+ * Swarm testing: the mix of operations that the users of one run prefer. A bug needs a few
+ * particular edits of one entry at the same time, and runs that do everything seldom have those. So
+ * each run has a theme, with the faults that go with it.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { DeviceFaultKind } from '../faults/fault-kinds.ts'

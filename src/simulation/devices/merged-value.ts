@@ -1,7 +1,7 @@
 /**
- * What a value may be, given the edits that it is made of. These are the rules of the data types as
- * a user reads them, written without dots: an edit wins over what it has seen, and concurrent edits
- * are merged.
+ * The test oracle for CRDTs: what a value may be, given the edits that it is made of. These are the
+ * rules of the data types as a user reads them, written without dots: an edit wins over what it has
+ * seen, and concurrent edits are merged.
  */
 import type { Value } from './app.ts'
 import { namesOf, type Edit } from './edits.ts'

@@ -347,7 +347,7 @@ export class Screen {
 
   /**
    * The watches of a tab wait for the writes that it repeats. Such a write may bring another user's
-   * edit to the screen, and take it away again. Whether that write may go is judged by itself.
+   * edit to the screen, and take it away again. Whether that write may go is checked by itself.
    */
   #goesWithOwnEdit(edit: Edit, missing: readonly Edit[], shown: Memory['shown']): boolean {
     const hasBrought = (own: Edit): boolean =>

@@ -10,7 +10,7 @@ import type { Scene } from './scene.ts'
 
 export class ValueChecks {
   readonly #scene: Scene
-  /** Most values are seen many times, and judged once. */
+  /** Most values are seen many times, and checked once. */
   readonly #judged = new Set<string>()
 
   constructor(scene: Scene) {

@@ -1,5 +1,5 @@
 /**
- * A member that lies: an ordinary peer, under whose name the simulator sends made-up messages and
+ * A Byzantine member: an ordinary peer, under whose name the simulator sends forged messages and
  * alters real ones.
  */
 import { encodeUtf8, Writer } from '../../dynamo/core/bytes/codec.ts'

@@ -6,7 +6,7 @@ import { simulatedSigner } from '../cluster/simulated-identity.ts'
 import { repairMs, type LieScene } from './lie-scene.ts'
 
 /**
- * Replays an outdated record faster than gossip is processed. News must still get through, by
+ * Replays an outdated record faster than gossip is processed. Updates must still get through, by
  * gossip alone.
  */
 export async function replayedGossip(scene: LieScene): Promise<void> {
@@ -19,7 +19,7 @@ export async function replayedGossip(scene: LieScene): Promise<void> {
   await cluster.restart(first)
   await cluster.run(5000)
   const current = cluster.peer(second).ringPeer?.view.get(first) ?? old
-  // The news is real: the record that the peer would publish next.
+  // The update is real: the record that the peer would publish next.
   const news = signMember(
     { ...current, sequence: current.sequence + 1 },
     cluster.configuration.cluster,

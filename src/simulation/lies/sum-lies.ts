@@ -1,5 +1,5 @@
 /**
- * False Merkle sums, in replies and in questions. Honest owners must still repair each other, at a
+ * False Merkle hashes, in replies and in requests. Honest owners must still repair each other, at a
  * bounded cost.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

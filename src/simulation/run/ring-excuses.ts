@@ -1,6 +1,6 @@
 /**
- * The cases that a check of the ring's runs lets pass. Each takes two faults together, and has a
- * row in "What the checks excuse" of `src/simulation/README.md`.
+ * The known exceptions that a check of the ring's runs tolerates. Each takes two faults together,
+ * and has a row in "What the checks excuse" of `src/simulation/README.md`.
  */
 export const ringExcuses = {
   handedOver: 'a peer hands a deleted key over, and is then cut off',

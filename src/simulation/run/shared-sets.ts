@@ -57,7 +57,7 @@ export class SharedSet {
   readonly #listed: string[] = []
   /** The peer through which the call of an element was made, if it was rejected. */
   readonly #rejectedAt = new Map<string, PeerId>()
-  /** Judged in the end, because a call may be rejected a moment after its element has gone. */
+  /** Checked in the end, because a call may be rejected a moment after its element has gone. */
   readonly #lostSights: {
     readonly peer: PeerId
     readonly missing: Elements
@@ -199,8 +199,8 @@ export class SharedSet {
         /** By element, how wrong the watcher's clock was when the watch first showed it. */
         const skewsMs = new Map<string, number>()
         for await (const { value = [], from } of watch(asked)) {
-          // The owners' answer replaces a kept copy. And an owner that has just lost its disk shows
-          // its empty replica, until the other owners have filled it.
+          // The owners' answer replaces a cached copy. And an owner that has just lost its disk
+          // shows its empty replica, until the other owners have filled it.
           const isReplaced = shown.from === 'kept' && from === 'owners'
           const before = isReplaced || asked.replicaId !== replicaId ? [] : shown.value
           replicaId = asked.replicaId

@@ -13,7 +13,7 @@ import type { RunProfile } from './run-profile.ts'
 import { keyText } from '../cluster/trace.ts'
 import type { AskedCall, GetAnswer } from '../cluster/client-call.ts'
 
-/** Faults that can make a running peer lose or distrust its kept copies. */
+/** Faults that can make a running peer lose or distrust its cached copies. */
 const harmful: readonly FaultKind[] = [
   'disk-error-once',
   'disk-error-lasting',
